@@ -9,8 +9,9 @@ import { CONFIG, succeed } from "../../examples/service_cluster.ts";
 import { install, runIn } from "../../frameworks/install.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
-import { isFullRun } from "../../support/times.ts";
+import { isFullRun, times } from "../../support/times.ts";
 import { MEMBER, Processes, runFaults } from "./processes.ts";
+import { differenceOf, type Run } from "./run_generated.ts";
 
 const IS_CURRENT = 'if (!("serialize" in require("node:sqlite").DatabaseSync.prototype)) process.exit(1)';
 
@@ -41,6 +42,25 @@ Deno.test("Node and Bun accept and refuse the same SQL as Deno", { ignore: !hasR
   );
   for (const runtime of ["node", "bun"]) await succeed(cwd, runtime, "main.js");
 });
+
+Deno.test(
+  "generated SQL gives the same rows and outcomes in Deno, Node and Bun",
+  { ignore: !hasRuntimes },
+  async () => {
+    const cwd = tempDirectory();
+    const program = await bundle(cwd, pathOf("generated_main.ts"), "generated.js");
+    const runsIn = async ([command, ...args]: readonly string[]): Promise<readonly (Run | null)[]> =>
+      (await succeed(cwd, command, ...args, program, "1", `${times(300, 20)}`)).trim().split("\n").map((line) =>
+        JSON.parse(line)
+      );
+    const expected = await runsIn(DENO);
+    for (const runtime of ["node", "bun"]) {
+      for (const [i, run] of (await runsIn([runtime])).entries()) {
+        assertEquals(run?.fault ?? differenceOf(expected[i], run), null, `seed ${i + 1} in ${runtime}`);
+      }
+    }
+  },
+);
 
 Deno.test("a bundled cluster of Deno, Node and Bun in three time zones stays equal under faults", {
   ignore: !hasRuntimes,
