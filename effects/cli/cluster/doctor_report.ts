@@ -6,6 +6,7 @@ import {
   type MissingReport,
 } from "../../runtime/diagnosis/fetch_reports.ts";
 import { type NodeReport, removedIn, tieBreakersIn } from "../../runtime/diagnosis/node_report.ts";
+import { isMigration } from "../../runtime/diagnosis/roots.ts";
 import { describeFinding } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
@@ -18,7 +19,10 @@ import { isRoutineMove } from "../../runtime/findings/move_reasons.ts";
 const MAX_FINDINGS = 5;
 
 export function isNote(finding: Finding): boolean {
-  return isRoutineMove(finding) || isHarmlessLoss(finding);
+  // Every release makes writes wait.
+  const isRoutineMigration = isMigration(finding.cause) && finding.to !== null &&
+    finding.effects.every(({ type }) => type === "WritesWaited");
+  return isRoutineMigration || isRoutineMove(finding) || isHarmlessLoss(finding);
 }
 
 export function asJson(findings: readonly Finding[], answers: CollectedReports, overview?: ClusterStatus): string {
@@ -31,6 +35,7 @@ export function asJson(findings: readonly Finding[], answers: CollectedReports, 
     })),
     problems: overview?.problems,
     warnings: overview?.warnings,
+    release: overview?.release,
     job: overview?.job,
     nextSteps: nextSteps(findings, answers, overview),
     otherClusters: foreign.map(({ address, report: { cluster, clusterId, id } }) => ({
@@ -49,7 +54,7 @@ export function asText(findings: readonly Finding[], answers: CollectedReports, 
   const shown = sortByImportance(findings.filter((finding) => !isNote(finding))).slice(0, MAX_FINDINGS);
   const notes = sortByImportance(findings.filter(isNote)).slice(0, MAX_FINDINGS);
   const omitted = findings.length - shown.length - notes.length;
-  const lines = [...describeHealth(describeProblems(shown, answers, overview), overview)];
+  const lines = [...describeHealth(describeProblems(shown, answers, overview), overview), ...overview?.release ?? []];
   for (const step of nextSteps(findings, answers, overview)) lines.push(`Next: ${step}`);
   for (const warning of remarksIn(reports).warnings) lines.push(`Note: ${warning}`);
   for (const note of notes) lines.push(`Note: ${describeFinding(note)}`);

@@ -24,6 +24,7 @@ export function summarizeElections(elections: readonly Election[]): readonly Con
 
 /** Sums up the symptoms of one incident. `loss` is the loss of the quorum that coincides with it, if any. */
 export function summarizeSymptoms(
+  incident: Span,
   symptoms: readonly TimedCause[],
   loss: QuorumLoss | undefined,
   evidence: Evidence,
@@ -33,7 +34,10 @@ export function summarizeSymptoms(
   const total = (field: "refused" | "undecided"): number => failures.reduce((sum, item) => sum + item[field], 0);
 
   const effects: Consequence[] = [];
-  if (loss !== undefined) effects.push({ type: "NoQuorum", unavailable: loss.unavailable });
+  if (loss !== undefined) {
+    const hasEndedFirst = incident.to === Infinity && loss.to < Infinity;
+    effects.push({ type: "NoQuorum", unavailable: loss.unavailable, ...hasEndedFirst && { until: loss.to } });
+  }
   // Beside a lost quorum, a short measured wait would understate how long nothing could commit.
   if (ms > (loss === undefined ? 0 : evidence.timeoutMs)) effects.push({ type: "WritesWaited", ms });
   if (failures.length > 0) {

@@ -44,9 +44,10 @@ export function diagnose(collected: Evidence): readonly Finding[] {
       unexplained.push(...rootSymptoms);
       continue;
     }
-    const loss = quorumLossesDuring(root, rootSymptoms, faults, evidence).at(0);
+    const all = quorumLossesDuring(root, rootSymptoms, faults, evidence);
+    const loss = all.find(({ to }) => to === Infinity) ?? all.at(0);
     const electionEffects = root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections);
-    const effects = [...electionEffects, ...summarizeSymptoms(rootSymptoms, loss, evidence)];
+    const effects = [...electionEffects, ...summarizeSymptoms(root, rootSymptoms, loss, evidence)];
     const finding = toFinding(withExplanation(root, roots), effects);
     findings.push(finding);
     if (loss !== undefined) losses.set(finding, loss);

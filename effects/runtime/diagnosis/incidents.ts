@@ -158,6 +158,11 @@ function subjectOf(cause: Cause): string {
   if (cause.type === "Restarted") return cause.type;
   // Every node reports the same difference, each at the index at which it has noticed it.
   if (cause.type === "Alert" && cause.code === "ReplicasDiffer") return cause.code;
+  if (cause.type === "SlowApply" && cause.migrating !== undefined) {
+    // All nodes switch together, but each has its own trial.
+    const { phase, version } = cause.migrating;
+    return `${phase} ${version} ${phase === "trial" ? cause.node : ""}`;
+  }
   const nodes = "node" in cause ? [cause.node] : sorted(nodesOf(cause));
   return `${cause.type} ${nodes} ${"what" in cause ? cause.what : ""}`;
 }

@@ -28,7 +28,11 @@ export function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
     case "Empty":
       return all(cause).find(({ isInSecondCluster }) => isInSecondCluster) ?? cause;
     case "Restarted":
-      return mergeRestarts(all(cause));
+      return mergeRestarts(all(cause), parts);
+    case "SlowApply": {
+      const others = sorted(all(cause).map(({ node }) => node)).filter((id) => id !== cause.node);
+      return others.length === 0 ? cause : { ...cause, others };
+    }
     case "SlowDisk":
       return { ...cause, slowestMs: maxOf(all(cause), ({ slowestMs }) => slowestMs) };
     case "WritesWaited":
@@ -72,10 +76,12 @@ function mergeCrashes(causes: readonly CauseOf<"Crashed">[]): Cause {
   return { ...main, times, ...others.length > 0 && { others } };
 }
 
-function mergeRestarts(causes: readonly CauseOf<"Restarted">[]): Cause {
+function mergeRestarts(causes: readonly CauseOf<"Restarted">[], parts: readonly TimedCause[]): Cause {
   const byNode = groupBy(causes.flatMap(({ nodes }) => nodes), (id) => id);
   const times = maxOf([...byNode.values()], ({ length }) => length);
-  return { ...causes[0], nodes: sorted(byNode.keys()), ...times > 1 && { times } };
+  const isRolling = byNode.size > 1 && !parts.some(({ isStartUnknown }) => isStartUnknown) &&
+    groupNearby(parts, 0).length === parts.length;
+  return { ...causes[0], nodes: sorted(byNode.keys()), ...times > 1 && { times }, ...isRolling && { isRolling } };
 }
 
 /**

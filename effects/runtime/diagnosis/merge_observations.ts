@@ -4,6 +4,7 @@ import type { FailedRequests, Noticed } from "./observation.ts";
 /** Observations with the same subject are merged when they repeat. */
 export function subjectOf(noticed: Noticed): string {
   if (noticed.type === "Alert") return `${noticed.peer} ${noticed.what}`;
+  if (noticed.type === "Migrating") return `${noticed.phase} ${noticed.version}`;
   if ("probes" in noticed) return `Lossy ${noticed.peer}`;
   return "peer" in noticed ? `${noticed.type} ${noticed.peer}` : noticed.type;
 }

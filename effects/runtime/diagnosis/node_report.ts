@@ -172,6 +172,7 @@ const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<O
   StoodStill: t.intersection([Times, t.type({ leader: t.boolean })]),
   Starved: t.intersection([Times, t.type({ times: t.number })]),
   SlowApply: Times,
+  Migrating: t.intersection([Times, t.type({ phase: t.keyof({ trial: null, switch: null }), version: t.number })]),
   Alert: t.intersection([Times, t.type({ peer: t.number, what: t.string }), t.partial({ code: t.string })]),
   SlowDisk: t.intersection([Times, t.type({ leader: t.boolean, slowestMs: t.number })]),
   Stalled: t.intersection([Times, t.type({ longestMs: t.number })]),

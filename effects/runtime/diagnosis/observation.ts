@@ -1,6 +1,6 @@
 // A node's observations of its process, disk, clients and peers.
 import type { NodeId } from "../../../core/entry.ts";
-import type { AlertCode, Cause } from "../findings/finding.ts";
+import type { AlertCode, Cause, Migrating } from "../findings/finding.ts";
 import type { CertificateValidity } from "../transport/transport.ts";
 
 /** The kinds of observation. */
@@ -11,6 +11,8 @@ export type Noticed =
   | { readonly type: "Starved"; readonly times: number }
   /** The state machine did not apply entries that were committed and durable. */
   | { readonly type: "SlowApply" }
+  /** A trial or a switch has taken long. */
+  | { readonly type: "Migrating" } & Migrating
   /** A self-explanatory problem of the member `peer`, which may be this node. */
   | { readonly type: "Alert"; readonly peer: NodeId; readonly what: string; readonly code?: string }
   /** An fsync was slow. */

@@ -103,6 +103,8 @@ function factsOf(entry: NodeObservation, context: Context): readonly TimedCause[
       return report({ type: "WritesWaited", node: by, slowestMs: entry.longestMs });
     case "SlowApply":
       return report({ type: "SlowApply", node: by });
+    case "Migrating":
+      return report({ type: "SlowApply", node: by, migrating: { phase: entry.phase, version: entry.version } });
     case "Stopped": {
       const what = entry.why.replace(/\.$/, "");
       return report(

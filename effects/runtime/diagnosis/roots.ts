@@ -66,6 +66,7 @@ function isSideEffect(fault: TimedCause, candidates: readonly Incident[], eviden
   // A fault that explains the replacement of a leader also explains the complaint that led to it.
   const isComplaint = fault.cause.type === "Alert" && fault.cause.code === "SlowLeader";
   const type = isComplaint ? "HandedOver" : fault.cause.type;
+  if (isMigration(fault.cause)) return false;
   const sources = candidates.filter(({ cause }) => canCause(cause, type))
     .flatMap((source) => periodsOfInfluence(source, type))
     // A fault of a transfer's target explains that transfer only if it was still present, and so had delayed it.
@@ -74,9 +75,15 @@ function isSideEffect(fault: TimedCause, candidates: readonly Incident[], eviden
   return accountFor(sources, fault, evidence);
 }
 
+export function isMigration(cause: Cause): boolean {
+  return cause.type === "SlowApply" && cause.migrating !== undefined;
+}
+
 function canCause(source: Cause, type: Cause["type"]): boolean {
   // A node with a full disk stops taking entries.
   if (source.type === "Alert") return source.code === "DiskFull" && type === "Behind";
+  // A migration in memory blocks its process.
+  if (isMigration(source) && ["StoodStill", "SlowApply", "Behind"].includes(type)) return true;
   return SIDE_EFFECTS[source.type]?.includes(type) ?? false;
 }
 

@@ -16,6 +16,7 @@ export function nodesOf(cause: Cause): readonly NodeId[] {
     case "Restarted":
       return cause.nodes;
     case "Crashed":
+    case "SlowApply":
       return [cause.node, ...cause.others ?? []];
     case "NoLeader":
       return [];

@@ -2,7 +2,8 @@
 // the details.
 import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
-import type { Cause, CauseOf, Ways } from "./finding.ts";
+import { nodesOf } from "./affected_nodes.ts";
+import type { Cause, CauseOf, Migrating, Ways } from "./finding.ts";
 
 /** What has happened, in the past tense and without times. */
 export function describeCause(cause: Cause): string {
@@ -51,6 +52,7 @@ export function describeCause(cause: Cause): string {
         ? `${capital(nodesInWords(cause.receivers))} locked out ${nodesInWords(cause.senders)}`
         : `Connections ${describeLinks(cause)} were refused`;
     case "SlowApply":
+      if (cause.migrating !== undefined) return describeMigration(nodesOf(cause), cause.migrating);
       return `The state machine of node ${cause.node} was busy or hung`;
     case "Alert":
       return `Node ${cause.node} had a problem`;
@@ -88,8 +90,13 @@ function describeCrash(cause: CauseOf<"Crashed">): string {
 function describeRestart(cause: CauseOf<"Restarted">): string {
   const verb = cause.nodes.length === 1 ? "was" : "were";
   const upTo = cause.times !== undefined && cause.nodes.length > 1 ? " up to" : "";
-  return `${capital(nodesInWords(cause.nodes))} ${verb} shut down gracefully and started again${upTo}` +
-    repeatCountSuffix(cause);
+  const how = cause.isRolling ? "restarted one at a time" : "shut down gracefully and started again";
+  return `${capital(nodesInWords(cause.nodes))} ${verb} ${how}${upTo}${repeatCountSuffix(cause)}`;
+}
+
+function describeMigration(nodes: readonly NodeId[], { phase, version }: Migrating): string {
+  const subject = `${capital(nodesInWords(nodes.toSorted((a, b) => a - b)))} ${nodes.length === 1 ? "was" : "were"}`;
+  return `${subject} ${phase === "trial" ? "in a trial of" : "switching to"} version ${version} of the machine`;
 }
 
 const PRESENT_PERFECT: Readonly<Record<string, string>> = {

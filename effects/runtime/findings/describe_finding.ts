@@ -114,6 +114,9 @@ function detailsOf(cause: Cause): string {
       return cause.longestMs === undefined
         ? ""
         : `: no outage lasted much longer than ${durationInWords(Math.max(cause.longestMs, OUTAGE_PRECISION_MS))}`;
+    case "SlowApply":
+      if (cause.migrating === undefined) return "";
+      return `, which pauses ${cause.migrating.phase === "trial" ? "its requests" : "writes"}`;
     case "LockedOut":
       return `: ${cause.reason.replace(/\.$/, "")}`;
     case "Overload":
@@ -175,8 +178,11 @@ function describeConsequence(effect: Consequence): string {
       return `${effect.count} leaders were elected, the last one, node ${effect.node}, ${describeInstant(effect)}`;
     case "WritesWaited":
       return `writes waited up to ${durationInWords(effect.ms)}`;
-    case "NoQuorum":
-      return `no quorum: ${nodesInWords(effect.unavailable)} unavailable`;
+    case "NoQuorum": {
+      const unavailable = `${nodesInWords(effect.unavailable)} unavailable`;
+      if (effect.until === undefined) return `no quorum: ${unavailable}`;
+      return `the quorum was lost until ${timeInWords(effect.until)}, with ${unavailable}`;
+    }
     case "RequestsFailed":
       return `requests failed: ${describeFailures(effect)}`;
     case "WritesReplaced":

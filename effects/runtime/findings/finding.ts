@@ -29,6 +29,14 @@ export interface Ways {
   readonly bothWays: boolean;
 }
 
+/** A node's work on the migration to a new version of its machine. */
+export interface Migrating {
+  /** In a trial, the node's own requests may wait. In the switch, which includes the leader's last trial, all writes do. */
+  readonly phase: "trial" | "switch";
+  /** The new version. */
+  readonly version: number;
+}
+
 /** The kinds of incident. */
 export type Cause =
   /** A process stalled: it was paused, busy or short of CPU. */
@@ -68,8 +76,13 @@ export type Cause =
     readonly times: number;
     readonly others?: readonly NodeId[];
   }
-  /** Nodes were shut down gracefully and restarted, one of them `times` times. */
-  | { readonly type: "Restarted"; readonly nodes: readonly NodeId[]; readonly times?: number }
+  /** Nodes were shut down gracefully and restarted, one of them `times` times. With `isRolling`, no two were down at once. */
+  | {
+    readonly type: "Restarted";
+    readonly nodes: readonly NodeId[];
+    readonly times?: number;
+    readonly isRolling?: boolean;
+  }
   /** A node was not running as a member. */
   | {
     readonly type: "Down";
@@ -101,8 +114,13 @@ export type Cause =
   | { readonly type: "LeaderChanged"; readonly node: NodeId; readonly term: number; readonly moveReason?: string }
   /** TLS or the handshake failed on these links. */
   | { readonly type: "LockedOut"; readonly reason: string } & Ways
-  /** A state machine did not keep up with the committed entries. */
-  | { readonly type: "SlowApply"; readonly node: NodeId }
+  /** A state machine did not keep up with the committed entries, or it was `migrating`, at the same time as `others`. */
+  | {
+    readonly type: "SlowApply";
+    readonly node: NodeId;
+    readonly migrating?: Migrating;
+    readonly others?: readonly NodeId[];
+  }
   /** A self-explanatory problem, such as a differing replica. `code` names the kinds that have a next step. */
   | { readonly type: "Alert"; readonly node: NodeId; readonly what: string; readonly code?: string }
   /** A member does not catch up with the leader. */
@@ -123,8 +141,8 @@ export type CauseOf<Type extends Cause["type"]> = Extract<Cause, { readonly type
 
 /** The kinds of consequence. */
 export type Consequence =
-  /** Too many voters were unavailable at once. */
-  | { readonly type: "NoQuorum"; readonly unavailable: readonly NodeId[] }
+  /** Too many voters were unavailable at once. `until` is set if that has ended, although the incident has not. */
+  | { readonly type: "NoQuorum"; readonly unavailable: readonly NodeId[]; readonly until?: number }
   /** Another node was elected. `moveReason` is the recorded reason, if a node decided on the move. */
   | {
     readonly type: "Elected";

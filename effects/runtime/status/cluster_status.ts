@@ -36,6 +36,10 @@ export interface ClusterStatus {
   readonly notes: readonly string[];
   /** The notes about what keeps going wrong, which the screens show near the top. */
   readonly warnings?: readonly string[];
+  /** The notes about a release in progress: the nodes that it waits for, and their trials. */
+  readonly release?: readonly string[];
+  /** The version of the machine that is in force. If it is present, each member's `appVersion` is that of its machine. */
+  readonly machineVersion?: number;
   /** The latest elections and outages that are over, the newest first. They do not affect `health`. */
   readonly recent?: readonly string[];
   /** How many more voters can fail before writes stop. Null if the quorum is already lost. */
@@ -58,6 +62,8 @@ export const StringOrNull: t.Type<string | null> = t.union([t.string, t.null]);
 export const ClusterStatus: t.Type<ClusterStatus> = t.intersection([
   t.partial({
     job: JobStatusCodec,
+    machineVersion: t.number,
+    release: t.readonlyArray(t.string),
     nextSteps: t.readonlyArray(t.string),
     recent: t.readonlyArray(t.string),
     warnings: t.readonlyArray(t.string),

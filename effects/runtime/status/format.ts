@@ -26,8 +26,9 @@ function appVersionsOf({ members }: ClusterStatus): readonly number[] {
 
 /** Scripts read the table by position, so it gains a last column only during a rollout. */
 export function columnsOf(status: ClusterStatus): readonly Column[] {
+  const title = status.machineVersion === undefined ? "App version" : "Machine version";
   return appVersionsOf(status).length > 1
-    ? [...COLUMNS, ["App version", ({ appVersion = null }) => orDash(appVersion, String)]]
+    ? [...COLUMNS, [title, ({ appVersion = null }) => orDash(appVersion, String)]]
     : COLUMNS;
 }
 
@@ -37,11 +38,13 @@ export function headlineOf(status: ClusterStatus): string {
   return alarm === undefined ? capital(status.health) : `${alarm} The cluster is ${status.health}`;
 }
 
-/** The notes repeat the job's alarm and the warnings, for clients that do not know those fields. */
+/** The notes repeat the job's alarm, the warnings and the release, for clients that do not know those fields. */
 export function footnotesOf(status: ClusterStatus): readonly string[] {
-  const shown = [jobAlarm(status), ...status.warnings ?? []];
+  const shown = [jobAlarm(status), ...status.warnings ?? [], ...status.release ?? []];
   const versions = appVersionsOf(status);
-  const version = versions.length === 1 ? [`The members run appVersion ${versions[0]}.`] : [];
+  const version = versions.length === 1 && status.machineVersion === undefined
+    ? [`The members run appVersion ${versions[0]}.`]
+    : [];
   return [...status.notes.filter((note) => !shown.includes(note)), ...version, describeSource(status)];
 }
 
@@ -73,7 +76,7 @@ export function statusText(status: ClusterStatus): string {
   return [
     `${headlineOf(status)}. ${describeTolerance(status)}`,
     ...status.problems.map((problem) => `  ! ${problem}`),
-    ...describeJob(status.job).map((line) => `  ${line}`),
+    ...[...status.release ?? [], ...describeJob(status.job)].map((line) => `  ${line}`),
     ...(status.nextSteps ?? []).map((step) => `  Next: ${step}`),
     ...(status.warnings ?? []).map((warning) => `  Note: ${warning}`),
     ...status.cluster === "" ? [] : ["", ...table, "", ...footnotesOf(status)],

@@ -19,6 +19,11 @@ const MemberView = t.intersection([
 
 const Volume = t.type({ freeBytes: t.number, totalBytes: t.number, reserveBytes: t.number });
 
+const MachineView = t.intersection([
+  t.type({ version: t.number, oldestNeeded: t.number }),
+  t.partial({ activity: t.string, failure: t.string, waitsFor: t.array(t.number) }),
+]);
+
 /** The fields that the overview needs of a report's `status`. */
 const NodeView = t.intersection([
   t.type({
@@ -35,7 +40,7 @@ const NodeView = t.intersection([
     members: t.array(MemberView),
   }),
   t.partial({ clusterId: t.string, disk: Volume, freeDiskBytes: t.number, job: JobStatusCodec, stalled: t.string }),
-  t.partial({ machine: t.type({ version: t.number, oldestNeeded: t.number }) }),
+  t.partial({ machine: MachineView }),
 ]);
 
 export type MemberView = t.TypeOf<typeof MemberView>;

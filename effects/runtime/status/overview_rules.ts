@@ -4,7 +4,6 @@ import { SYMPTOMS } from "../diagnosis/diagnose.ts";
 import { describeForeign } from "../diagnosis/fetch_reports.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
-import { nodesInWords } from "../../base/words.ts";
 import { blockedVoters, isQuorumUp, whyUnavailable } from "./availability.ts";
 import { isHarmlessLoss, remarksIn } from "./remarks.ts";
 import { describeMove } from "../findings/move_reasons.ts";
@@ -32,7 +31,7 @@ export const PROBLEMS: readonly Rule[] = [
 /** These affect neither the health nor an exit code. Screens show warnings near the top, and footnotes at the end. */
 export const WARNINGS: readonly Rule[] = [remarks, harmlessLosses, crashLoops];
 
-export const FOOTNOTES: readonly Rule[] = [pendingRollout, missingReports, lastMove];
+export const FOOTNOTES: readonly Rule[] = [versionInForce, missingReports, lastMove];
 
 function otherClusters({ answers }: Facts): Sentences {
   return describeForeign(answers);
@@ -50,7 +49,9 @@ function outageAndFindings(facts: Facts): Sentences {
   const { ongoing } = facts;
   const causes = isQuorumUp(facts)
     ? []
-    : ongoing.filter(({ effects }) => effects.some(({ type }) => type === "NoQuorum"));
+    : ongoing.filter(({ effects }) =>
+      effects.some((effect) => effect.type === "NoQuorum" && effect.until === undefined)
+    );
   const described = [...causes, ...ongoing.filter((finding) => !causes.includes(finding))].map(describeFinding);
   const outage = whyUnavailable(facts);
   return causes.length > 0 || outage === null ? described : [outage, ...described];
@@ -109,17 +110,11 @@ function lastMove({ answers: { reports }, observer: { term } }: Facts): Sentence
   ).slice(0, 1);
 }
 
-/** Upgraded processes of `replicate` cannot write during a rollout, so a forgotten member must be easy to find. */
-function pendingRollout({ observer: { machine, members } }: Facts): Sentences {
-  const newest = Math.max(...members.map(({ appVersion = 0 }) => appVersion));
-  const behind = members.filter(({ appVersion = newest }) => appVersion < newest).map(({ id }) => id);
-  const sentences: string[] = [];
-  if (machine !== undefined) {
-    const { oldestNeeded, version } = machine;
-    sentences.push(`Version ${version} of the machine is in force, and the oldest one needed is ${oldestNeeded}.`);
-  }
-  if (behind.length > 0) sentences.push(`The rollout of appVersion ${newest} is waiting for ${nodesInWords(behind)}.`);
-  return sentences;
+function versionInForce({ observer: { machine } }: Facts): Sentences {
+  if (machine === undefined) return [];
+  return [
+    `Version ${machine.version} of the machine is in force, and the oldest one needed is ${machine.oldestNeeded}.`,
+  ];
 }
 
 function missingReports({ answers: { reports, unanswered }, members }: Facts): Sentences {

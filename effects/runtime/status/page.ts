@@ -7,7 +7,7 @@ import { type Column, columnsOf, describeTolerance, footnotesOf, headlineOf } fr
 import { SCRIPT } from "./page_script.ts";
 
 export function statusPage(status: ClusterStatus): Response {
-  const { health, job, members, nextSteps = [], problems, recent = [], warnings = [] } = status;
+  const { health, job, members, nextSteps = [], problems, recent = [], release = [], warnings = [] } = status;
   const columns = columnsOf(status);
   const isAlarming = jobAlarm(status) !== undefined;
   const headline = headlineOf(status) + (isAlarming ? "." : "");
@@ -17,8 +17,8 @@ export function statusPage(status: ClusterStatus): Response {
     headline,
     `<section class="summary ${isAlarming ? "alarming" : escapeHtml(health)}">
       <h1>${escapeHtml(headline)}</h1><p>${escapeHtml(describeTolerance(status))}</p>
-      ${list("Ongoing problems", problems)}${list("Job", describeJob(job))}${list("Next steps", nextSteps)}
-      ${list("Notes", warnings)}
+      ${list("Ongoing problems", problems)}${list("Release", release)}${list("Job", describeJob(job))}
+      ${list("Next steps", nextSteps)}${list("Notes", warnings)}
     </section>
     <table aria-label="Members">
       <thead><tr>${columns.map(([title]) => `<th scope="col">${title}</th>`).join("")}</tr></thead>

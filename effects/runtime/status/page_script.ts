@@ -12,6 +12,7 @@ const REFRESH_MS = 2000;
 const REFRESH_TIMEOUT_MS = 15000;
 const PROBE_MS = 1000;
 const PROBE_TIMEOUT_MS = 2000;
+const NUMBER = /\\d+/g;
 
 const main = document.querySelector("main");
 const alert = document.querySelector("[role=alert]");
@@ -59,17 +60,26 @@ function showStale() {
   alert.append(...others.flatMap((link) => [link.cloneNode(true), " "]));
 }
 
-// Makes the children of parent equal to wanted. An unchanged element is never moved, because that would end a selection.
+// Makes the children of parent equal to wanted. An element is kept and never moved if at most its numbers have changed,
+// because anything else would end a selection.
 function updateChildren(parent, wanted) {
-  const isStillWanted = (child, from) => child.nodeType === Node.ELEMENT_NODE &&
-    wanted.slice(from).some((next) => next.isEqualNode(child));
+  const isAlike = (a, b) => a.nodeType === Node.ELEMENT_NODE && a.nodeName === b.nodeName &&
+    a.textContent.replace(NUMBER, "") === b.textContent.replace(NUMBER, "");
   wanted.forEach((next, i) => {
     const remaining = [...parent.childNodes].slice(i);
     const [current] = remaining;
-    const equalAt = next.nodeType === Node.ELEMENT_NODE ? remaining.findIndex((child) => child.isEqualNode(next)) : -1;
-    if (equalAt >= 0) for (const child of remaining.slice(0, equalAt)) child.remove();
-    else if (current?.nodeName === next.nodeName && !isStillWanted(current, i + 1)) updateNode(current, next);
-    else parent.insertBefore(next, current ?? null);
+    const later = wanted.slice(i + 1);
+    const equalAt = remaining.findIndex((child) => isAlike(child, next) && child.isEqualNode(next));
+    const isFree = (child) => !later.some((other) => isAlike(child, other) && other.isEqualNode(child));
+    const keptAt = equalAt >= 0 ? equalAt : remaining.findIndex((child) => isAlike(child, next) && isFree(child));
+    if (keptAt >= 0) {
+      for (const child of remaining.slice(0, keptAt)) child.remove();
+      updateNode(remaining[keptAt], next);
+    } else if (current?.nodeName === next.nodeName && !later.some((other) => isAlike(current, other))) {
+      updateNode(current, next);
+    } else {
+      parent.insertBefore(next, current ?? null);
+    }
   });
   while (parent.childNodes.length > wanted.length) parent.lastChild.remove();
 }
@@ -81,14 +91,21 @@ function updateNode(node, next) {
   updateChildren(node, [...next.childNodes]);
 }
 
-// Replaces only the characters between the common prefix and the common suffix, such as a number in a sentence.
+// Replaces only the words that differ, or else those between the common start and the common end.
 function updateText(node, text) {
-  const shorter = Math.min(node.length, text.length);
+  const [before, after] = [node.data, text].map((sentence) => sentence.split(/\\b/));
+  const replace = (from, count, words) =>
+    node.replaceData(before.slice(0, from).join("").length, before.slice(from, from + count).join("").length, words);
+  if (before.length === after.length) {
+    for (let i = before.length - 1; i >= 0; i--) if (before[i] !== after[i]) replace(i, 1, after[i]);
+    return;
+  }
+  const shorter = Math.min(before.length, after.length);
   let prefix = 0;
-  while (prefix < shorter && node.data[prefix] === text[prefix]) prefix++;
+  while (prefix < shorter && before[prefix] === after[prefix]) prefix++;
   let suffix = 0;
-  while (prefix + suffix < shorter && node.data.at(-1 - suffix) === text.at(-1 - suffix)) suffix++;
-  node.replaceData(prefix, node.length - prefix - suffix, text.slice(prefix, text.length - suffix));
+  while (prefix + suffix < shorter && before.at(-1 - suffix) === after.at(-1 - suffix)) suffix++;
+  replace(prefix, before.length - prefix - suffix, after.slice(prefix, after.length - suffix).join(""));
 }
 
 ${SHA256}

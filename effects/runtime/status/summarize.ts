@@ -6,6 +6,7 @@ import { describeFinding } from "../findings/describe_finding.ts";
 import { failureTolerance, whyUnavailable } from "./availability.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { adviseOnJob, jobAlarm } from "./describe_job.ts";
+import { describeRelease, machineVersionIn } from "./describe_release.ts";
 import { isNodeView, memberIn } from "./node_view.ts";
 import { type Facts, factsOf, isEmpty, isJoining, overviewOf, relativeToMedianClock } from "./overview_facts.ts";
 import { FOOTNOTES, PROBLEMS, recentEvents, risks, type Sentences, WARNINGS } from "./overview_rules.ts";
@@ -42,13 +43,17 @@ function clusterOverview(facts: Facts, common: Common): ClusterStatus {
   const problems = PROBLEMS.flatMap((rule) => rule(facts));
   const { job } = observer;
   const alarm = jobAlarm({ job, leader });
+  const release = describeRelease(facts);
+  const machineVersion = machineVersionIn(facts);
   return {
     ...common,
     ...job && { job },
+    ...release.length > 0 && { release },
+    ...machineVersion !== undefined && { machineVersion },
     nextSteps: [...common.nextSteps, ...adviseOnJob(job)],
     health: healthOf(facts, problems),
     problems,
-    notes: [...alarm ? [alarm] : [], ...common.warnings ?? [], ...FOOTNOTES.flatMap((rule) => rule(facts))],
+    notes: [...alarm ? [alarm] : [], ...common.warnings ?? [], ...release, ...FOOTNOTES.flatMap((rule) => rule(facts))],
     recent: recentEvents(facts),
     failureTolerance: failureTolerance(facts),
     leader,

@@ -18,6 +18,8 @@ type Query = Parameters<Machine["query"]>[0];
 export type Node = raft.RaftNode<readonly Statement[], SqlValue[][], Query, SqlValue[][]>;
 type Options = Partial<Parameters<typeof raft.startNode<readonly Statement[], SqlValue[][], Query, SqlValue[][]>>[0]>;
 
+type OptionsById = Options | ((id: number) => Options);
+
 const PATIENT = { timeoutMs: 60_000 };
 
 export class Cluster implements AsyncDisposable {
@@ -25,15 +27,15 @@ export class Cluster implements AsyncDisposable {
   readonly network = raft.memoryNetwork(raft.systemClock, raft.seededRandom(1), { minDelayMs: 0, maxDelayMs: 0 });
   readonly members = new Map<number, { readonly node: Node; readonly machine: Machine }>();
   readonly lines: string[] = [];
-  readonly #options: Options;
+  readonly #options: OptionsById;
   readonly #ids: readonly number[];
 
-  constructor(options: Options = {}, ids = IDS) {
+  constructor(options: OptionsById = {}, ids = IDS) {
     this.#options = options;
     this.#ids = ids;
   }
 
-  static async running(definition = scripted(), options: Options = {}, ids = IDS): Promise<Cluster> {
+  static async running(definition = scripted(), options: OptionsById = {}, ids = IDS): Promise<Cluster> {
     const cluster = new Cluster(options, ids);
     await cluster.deploy(definition, ids);
     await cluster.send([["select 1"]]);
@@ -69,7 +71,7 @@ export class Cluster implements AsyncDisposable {
         logger: {
           log: (level, message, fields) => this.lines.push(`${id} ${level} ${message} ${JSON.stringify(fields)}`),
         },
-        ...this.#options,
+        ...typeof this.#options === "function" ? this.#options(id) : this.#options,
       });
       this.members.set(id, { node, machine });
     }

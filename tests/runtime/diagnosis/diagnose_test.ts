@@ -196,6 +196,20 @@ const LONG: typeof SHORT = {
     },
     "Node F crashed 6 times from @ to @ \\(28.0 s\\), and was started again each time\\.",
   ],
+  "a quorum that has returned while a node is still down": [
+    async (world, { follower, leader }) => {
+      const other = 6 - follower - leader;
+      world.kill(other);
+      await world.pass(500);
+      world.kill(follower);
+      await world.pass(6_000);
+      await world.start(other);
+      await world.pass(6_000);
+      return { [follower]: "refused" };
+    },
+    "(?!.*No quorum).*Node \\d crashed and was down from @ to @.*",
+    "The quorum was lost until @, with nodes . and . unavailable.*Node F has been down since @.*",
+  ],
   "a rolling restart": [
     async (world) => {
       for (const id of [1, 2, 3]) {
@@ -205,7 +219,7 @@ const LONG: typeof SHORT = {
         await world.pass(5_000);
       }
     },
-    "Nodes 1, 2 and 3 were shut down gracefully and started again from @ to @ \\(1\\d.\\d s\\)\\. Node \\d was elected at @.*\\.",
+    "Nodes 1, 2 and 3 were restarted one at a time from @ to @ \\(1\\d.\\d s\\)\\. Node \\d was elected at @.*\\.",
   ],
   "a leadership transfer": [
     async (world, { follower, leader }) => {

@@ -127,7 +127,7 @@ export class ReachabilityWatch {
     const { roundTripMs, silentMs: unprobedMs } = this.#links.check(peer, now, awakeSince);
     const isStillStarting = contact.heard === undefined && contact.memberMs < START_MS;
     const isUnreachable = connected ? missesHeartbeats || unprobedMs > 0 : !isStillStarting;
-    if (isUnreachable) this.#recordUnreachable(contact, unprobedMs, now);
+    if (isUnreachable) this.#recordUnreachable(contact, unprobedMs, { awakeSince, now });
     else if (connected && contact.lastContactMs <= 2 * tickMs) {
       journal.recordOver({ type: "Unreachable", peer, connected });
     }
@@ -139,7 +139,11 @@ export class ReachabilityWatch {
   }
 
   /** `unprobedMs` is the time for which probes have gone unanswered. */
-  #recordUnreachable(contact: Contact, unprobedMs: number, now: number): void {
+  #recordUnreachable(
+    contact: Contact,
+    unprobedMs: number,
+    { awakeSince, now }: Pick<WatchTick, "awakeSince" | "now">,
+  ): void {
     const { engine: { node }, journal } = this.#parts;
     const { connected, hasHeartbeats, heard, peer, refusal } = contact;
     // Between connected followers, the last message says nothing about when the silence began.
@@ -149,7 +153,8 @@ export class ReachabilityWatch {
       ...heard === undefined && !connected && unwitnessedStart(this.#parts),
       ...!node.configuration.members.includes(node.id) && { isJoining: true },
     };
-    journal.recordOngoing({ type: "Unreachable", peer, connected, ...details }, ms);
+    // A connection may break while this process is paused, but the silence until its end was not the peer's.
+    journal.recordOngoing({ type: "Unreachable", peer, connected, ...details }, Math.min(ms, now - awakeSince));
   }
 
   /** A voter that was replaced but not removed still counts toward the quorum, so the next replacement can lose it. */

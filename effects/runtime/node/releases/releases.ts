@@ -32,6 +32,8 @@ import {
   type Switching,
 } from "../../../../core/releases/switching.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
+import type { Migrating } from "../../findings/finding.ts";
+import { THRESHOLDS } from "../../findings/thresholds.ts";
 import type { MachineStatus, ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import { hasNoCommands, type RecordUpdates } from "../peers/record_updates.ts";
 import type { AnyCompaction } from "../replica/compaction.ts";
@@ -74,6 +76,8 @@ export class Releases {
   #passedTime = 0;
   readonly #switches: AppliedSwitch[] = [];
   #isCompacting = false;
+  /** The activity as the journal last saw it, and since when it has lasted. */
+  #noted: { readonly phase: Migrating["phase"]; readonly at: number } | null = null;
   /** What the log has last said, so that each line appears once. */
   #logged: { readonly awaited: string; readonly oldestNeeded: number };
 
@@ -93,7 +97,7 @@ export class Releases {
     this.#logged = { awaited: "", oldestNeeded: parts.versions.all[0] };
     parts.journal.poll(() => {
       const { failure } = trials;
-      const what = `its trial of the next version has failed. ${failure?.replace(/\.$/, "")}`;
+      const what = `its trial of version ${this.#newest} of the machine has failed. ${failure?.replace(/\.$/, "")}`;
       return failure === null ? null : { type: "Alert", peer: parts.identity.id, code: "MigrationFailed", what };
     });
     this.#declare();
@@ -178,12 +182,14 @@ export class Releases {
   /** Call before the machine migrates its state at the entry of a switch. */
   switching(index: number, { from, to }: Switch): void {
     this.#isSwitching = true;
+    this.#noteActivity();
     this.#parts.logger.log("info", "The machine is switching to a new version", { index, from, to });
   }
 
   switched(index: number, change: Switch): void {
     const { clock, cluster: { local }, engine, logger } = this.#parts;
     this.#isSwitching = false;
+    this.#noteActivity();
     local.save({ ...local.metadata, lastSwitch: { to: change.to, index } });
     this.#switches.push({ ...change, index, at: clock.now() });
     logger.log("info", "The machine has switched to a new version", { index, from: change.from, to: change.to });
@@ -199,6 +205,22 @@ export class Releases {
     this.#advance();
     this.#compactIfDue();
     this.#logChanges();
+    this.#noteActivity();
+  }
+
+  /** Call whenever the activity may have changed, because a migration in memory leaves no time for ticks. */
+  #noteActivity(): void {
+    const { clock, journal, versions } = this.#parts;
+    // A new cluster has nothing to migrate.
+    const phase = versions.inForce < versions.all[0] ? null : this.#activity;
+    if (this.#noted !== null) {
+      const ms = clock.now() - this.#noted.at;
+      const noticed = { type: "Migrating", phase: this.#noted.phase, version: this.#newest } as const;
+      if (ms >= THRESHOLDS.totalDelayMs) journal.recordOngoing(noticed, ms);
+      if (phase === noticed.phase) return;
+      journal.recordOver(noticed);
+    }
+    this.#noted = phase === null ? null : { phase, at: clock.now() };
   }
 
   get #newest(): number {
@@ -296,6 +318,7 @@ export class Releases {
     if (this.#parts.signal.aborted) return;
     this.#declare();
     this.#advance();
+    this.#noteActivity();
     this.#parts.engine.wake();
   }
 
