@@ -36,8 +36,17 @@ export class ForkedNetwork {
   constructor(timeline: Timeline, forkPoint: number) {
     this.#forkPoint = forkPoint;
     const statesLosses = timeline.disruptions !== undefined;
+    /** By link and type, the latest send that has no receipt. */
+    const unreceived = new Map<string, RecordedSend>();
     for (let number = Math.max(1, forkPoint - DELAY_SAMPLE_STEPS); number <= timeline.length; number++) {
-      for (const delivery of timeline.step(number).deliveries) this.#addRecorded(delivery, number, { statesLosses });
+      const { cause, deliveries, message } = timeline.step(number);
+      if (cause === null && isFromPeer(message)) this.#forgetLoss(linkOf(message), unreceived.get(kindOf(message)));
+      for (const delivery of deliveries) {
+        const send = this.#addRecorded(delivery, number, { statesLosses });
+        if (send?.receivedIn.length === 0 && isFromPeer(delivery.message)) {
+          unreceived.set(kindOf(delivery.message), send);
+        }
+      }
     }
   }
 
@@ -68,15 +77,27 @@ export class ForkedNetwork {
     return message;
   }
 
-  #addRecorded(delivery: Delivery, sentIn: number, { statesLosses }: { readonly statesLosses: boolean }): void {
+  /** Another implementation's message has arrived in place of `send`, so the link has lost nothing. */
+  #forgetLoss(link: string, send: RecordedSend | undefined): void {
+    const models = this.#models.get(link) ?? [];
+    const position = send === undefined ? -1 : models.lastIndexOf(send);
+    if (position >= 0) models.splice(position, 1);
+  }
+
+  #addRecorded(
+    delivery: Delivery,
+    sentIn: number,
+    { statesLosses }: { readonly statesLosses: boolean },
+  ): RecordedSend | null {
     const { duplicates, fate, ignored, isSuperseded, message, received } = delivery;
     const hasKnownOutcome = fate !== "unknown" || isSuperseded;
-    if (!isFromPeer(message) || !hasKnownOutcome) return;
+    if (!isFromPeer(message) || !hasKnownOutcome) return null;
     const send = { sentIn, receivedIn: received === null ? [] : [received, ...duplicates], ignoredIn: ignored?.step };
     // If the log states its disruptions, they alone decide which new messages are lost.
     const isModel = !isSuperseded && (received !== null || !statesLosses);
     if (isModel) pushTo(this.#models, linkOf(message), send);
     if (sentIn > this.#forkPoint) pushTo(this.#expected, messageKey(message), send);
+    return send;
   }
 
   /** Imitates the recorded send on the same link that is nearest in time. */

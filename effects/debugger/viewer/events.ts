@@ -1,14 +1,21 @@
 // Lists a timeline's notable events: elections, crashes, partitions, overwritten entries, leadership transfers,
 // refusals and membership changes.
 import type { NodeId } from "../../../core/entry.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import { firstReplaced } from "../../checks/invariants/mod.ts";
 import { describeConfiguration, positions } from "../../describe/describe.ts";
+import { isVoteRequest } from "../../describe/describe_vote.ts";
+import { ROLE_NAMES } from "../../wire/names.ts";
 import { leadersOf } from "../timeline/index/leaders.ts";
 import { roleChangesOf, type TakeoverRequest, takeoverRequestAt } from "../timeline/index/role_changes.ts";
 import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
-import { type EventKind, type OrderedEvent, singleEvent, type TimelineEvent } from "./timeline_event.ts";
+import { type EventKind, OFFSETS, type OrderedEvent, singleEvent, type TimelineEvent } from "./timeline_event.ts";
+import { dropsIn } from "./forked_view.ts";
 import { eventsOfDisruptions, eventsOfRuns } from "./outage_events.ts";
+
+/** Repetitions are listed under the time of the first one, so a later one gets an entry of its own. */
+const MAX_MERGED_MS = 5_000;
 
 /** All events in order. */
 export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
@@ -16,14 +23,19 @@ export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
     ...timeline.disruptions === undefined ? eventsOfRuns(timeline) : eventsOfDisruptions(timeline),
     ...eventsOfTakeovers(timeline),
     ...eventsOfRoleChanges(timeline),
+    ...eventsOfRepeatedCampaigns(timeline),
+    ...eventsOfDrops(timeline),
     ...eventsOfLeaders(timeline),
     ...eventsOfMarks(timeline),
     ...eventsOfOverwrites(timeline),
   ].sort((a, b) => a.position - b.position);
+  const { at } = timeline.columns;
   const events: TimelineEvent[] = [];
   for (const { position: _, ...event } of all) {
     const last = events[events.length - 1];
-    if (last?.text === event.text) events[events.length - 1] = { ...last, times: last.times + 1 };
+    // Without times, the difference is NaN.
+    const isLater = last !== undefined && at[event.number - 1] - at[last.number - 1] > MAX_MERGED_MS;
+    if (last?.text === event.text && !isLater) events[events.length - 1] = { ...last, times: last.times + 1 };
     else events.push(event);
   }
   return events;
@@ -43,6 +55,39 @@ function* eventsOfRoleChanges(timeline: Timeline): Generator<OrderedEvent> {
     if (from === to || to === "leader") continue;
     if (from === "follower") yield singleEvent("elections", step, `Node ${node} asks for votes`);
     if (from === "leader") yield singleEvent("elections", step, `Node ${node} steps down`);
+  }
+}
+
+/** A candidate that times out begins again, and a repeated pre-vote changes neither its role nor its term. */
+function* eventsOfRepeatedCampaigns(timeline: Timeline): Generator<OrderedEvent> {
+  const { node, role, term } = timeline.columns;
+  /** The position of each node's previous step. */
+  const previous = new Map<number, number>();
+  for (let i = 0; i < timeline.length; i++) {
+    const before = previous.get(node[i]);
+    previous.set(node[i], i);
+    if (before === undefined || !CAMPAIGNING.includes(role[before]) || !CAMPAIGNING.includes(role[i])) continue;
+    // A candidate's term rises when it campaigns again, but also when it has won its pre-vote.
+    const isAgain = role[i] === PRE_CANDIDATE
+      ? asksForVotes(timeline, i + 1)
+      : role[before] !== PRE_CANDIDATE && term[i] > term[before];
+    if (isAgain) yield singleEvent("elections", i + 1, `Node ${nodeAt(timeline, i + 1)} asks for votes again`);
+  }
+}
+
+const PRE_CANDIDATE = ROLE_NAMES.code("preCandidate");
+const CAMPAIGNING: readonly number[] = [PRE_CANDIDATE, ROLE_NAMES.code("candidate")];
+
+function asksForVotes(timeline: Timeline, number: number): boolean {
+  return timeline.step(number).deliveries.some(({ message }) => isVoteRequest(message));
+}
+
+/** A log that states its losses lists a dropped message among them. */
+function* eventsOfDrops(timeline: Timeline): Generator<OrderedEvent> {
+  for (const { after, message, node } of dropsIn(timeline)) {
+    if (timeline.disruptions !== undefined && isFromPeer(message)) continue;
+    const text = `${message.type} ${isFromPeer(message) ? `from ${message.from} to` : "of node"} ${node} is dropped`;
+    yield singleEvent("network", Math.max(1, Math.min(after + 1, timeline.length)), text, after + OFFSETS.disruption);
   }
 }
 

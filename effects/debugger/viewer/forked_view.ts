@@ -17,7 +17,19 @@ import { restartedStates } from "../timeline/index/disruptions.ts";
 import { type ForkedRuns, forkedRuns } from "./forked_runs.ts";
 import { type AddedStep, ForkedDeliveries } from "./forked_deliveries.ts";
 
+/** A step that the user has left out of a fork. */
+export interface Drop extends Pick<TimelineStep, "cause" | "message" | "node"> {
+  /** The step that would have preceded it. */
+  readonly after: number;
+}
+
+/** Includes those of the earlier forks from which `timeline` has branched. */
+export function dropsIn(timeline: Timeline): readonly Drop[] {
+  return timeline instanceof ForkedView ? timeline.drops : [];
+}
+
 export class ForkedView implements Timeline {
+  readonly drops: readonly Drop[];
   readonly nodes: readonly NodeId[];
   readonly length: number;
   readonly runs: readonly TimelineRun[];
@@ -30,9 +42,16 @@ export class ForkedView implements Timeline {
   readonly #deliveries: ForkedDeliveries;
   readonly #statesAtFork: ReadonlyMap<NodeId, Node>;
 
-  /** `forked` is a fork of `base`. */
-  constructor(base: Timeline, forked: ForkedTimeline) {
+  /** `forked` is a fork of `base`, without the steps `dropped`. */
+  constructor(base: Timeline, forked: ForkedTimeline, dropped: readonly number[] = []) {
     const { at, steps } = forked;
+    this.drops = [
+      ...dropsIn(base).filter(({ after }) => after <= at),
+      ...dropped.map((number) => {
+        const { cause, message, node } = base.step(number);
+        return { after: number - 1, cause, message, node };
+      }),
+    ];
     const { positions, runs } = forkedRuns(base, forked);
     this.#base = base;
     this.#positions = positions;

@@ -57,7 +57,7 @@ export function parseQuery(text: string): Either<string, Query> {
   const nodeStep = /^\s*(?:--)?step[\s:=]+(\d+):(\d+)\s*$/i.exec(text);
   if (nodeStep !== null) return E.right({ ...EMPTY_QUERY, node: Number(nodeStep[1]), step: Number(nodeStep[2]) });
   const words = text.trim().split(/[\s:=#,]+/).filter((word) => word !== "").map((word) => word.replace(/^--/, ""));
-  if (words.length === 0) return E.left(`Type for example "key a", "00:46:16", "term 3", "node 2 Append", "lost".`);
+  if (words.length === 0) return E.left(`Type what to search for. ${describeTerms()}`);
   const isKey = words.length === 1 && !isKeyword(words[0].toLowerCase());
   return isKey ? E.right({ ...EMPTY_QUERY, key: text.trim() }) : parseConditions(words);
 }
@@ -71,7 +71,7 @@ function parseConditions(words: readonly string[]): Either<string, Query> {
   const rest = words.values();
   for (const typed of rest) {
     const word = typed.toLowerCase();
-    if (!isKeyword(word)) return E.left(describeUnknown(typed));
+    if (!isKeyword(word)) return E.left(`Unknown search term "${typed}". ${describeTerms()}`);
     if (!NUMERIC_KEYWORDS.includes(word)) {
       query = withMarkOrMessage(query, word);
       continue;
@@ -90,9 +90,9 @@ function withMarkOrMessage(query: Query, word: string): Query {
   return mark === undefined ? { ...query, message: messageTagOf(word) } : { ...query, marks: query.marks | mark };
 }
 
-function describeUnknown(word: string): string {
+function describeTerms(): string {
   const marks = [...MARK_KEYWORDS.keys()].join(", ");
-  return `Unknown search term "${word}". Use key, ${NUMERIC_KEYWORDS.join(", ")}, a time, a message type, or ${marks}.`;
+  return `Use key, ${NUMERIC_KEYWORDS.join(", ")}, a time, a message type, or ${marks}.`;
 }
 
 /** The one-byte code of the message type with this name in lower case, or null. */

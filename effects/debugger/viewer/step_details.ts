@@ -5,6 +5,9 @@ import type { Node } from "../../../core/node.ts";
 import { describeEntry } from "../explain/describe_entry.ts";
 import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeEffect, describeMessage, describeReason } from "../../describe/describe.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
+import { messageKey } from "../edit/forked_network.ts";
+import { dropsIn } from "./forked_view.ts";
 import { describeVote, isVoteRequest } from "../../describe/describe_vote.ts";
 import { stoppedBy } from "../../recorder/mod.ts";
 import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
@@ -28,6 +31,8 @@ export interface StepDetails {
   readonly contents: readonly string[];
   /** The step that sent the message. */
   readonly cause: number | null;
+  /** Set to the sender of a message that none of its steps has sent. */
+  readonly unsentBy?: NodeId;
   /** Why role, term or leader changed; null if they did not. */
   readonly reason: string | null;
   /** How the node answers a vote request, and why; null for any other input. */
@@ -50,6 +55,8 @@ export interface SentMessageView {
   readonly to: NodeId;
   readonly fate: Fate;
   readonly ignored?: Delivery["ignored"];
+  /** Set if the user has dropped the message in a fork. */
+  readonly isDropped?: boolean;
   /** The step that received the message. */
   readonly received: number | null;
 }
@@ -74,11 +81,15 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
     input: describeMessage(step.message),
     contents: describeEntries(step.message),
     cause: step.cause,
+    ...step.cause === null && isFromPeer(step.message) && { unsentBy: step.message.from },
     reason: reasonOf(step),
     vote: isVoteRequest(step.message) ? `Node ${step.node} ${describeVote(before, step.message, step.outbox)}.` : null,
     changes: describeChanges(before, after),
     effects: step.outbox.map(describeEffect),
-    deliveries: step.deliveries.map((delivery) => sentMessageView(step.node, delivery)),
+    deliveries: step.deliveries.map((delivery) => ({
+      ...sentMessageView(step.node, delivery),
+      ...isDropped(timeline, number, delivery) && { isDropped: true },
+    })),
     window,
     nodes: [...states.values()].map((node) => ({
       ...node.id === step.node ? nodeView(node, window, changed, marked) : nodeView(node, window),
@@ -109,6 +120,11 @@ function sentMessageView(node: NodeId, { fate, ignored, message, received, to }:
     received,
     ...ignored && { ignored },
   };
+}
+
+function isDropped(timeline: Timeline, sentIn: number, { message, received }: Delivery): boolean {
+  return received === null &&
+    dropsIn(timeline).some((drop) => drop.cause === sentIn && messageKey(drop.message) === messageKey(message));
 }
 
 function isRunning(timeline: Timeline, node: NodeId, number: number): boolean {

@@ -31,3 +31,18 @@ Deno.test("a fork can give a node without recorded steps its first ones", async 
   const elections = eventsOf(new ForkedView(timeline, forked)).filter(({ kind }) => kind === "elections");
   assertEquals(elections.map(({ text }) => text), ["Node 2 asks for votes", "Node 2 leads term 1"]);
 });
+
+Deno.test("every campaign is an event, and repetitions are merged only if they are close in time", async () => {
+  for (const preVote of [false, true]) {
+    const first = right(bootstrap({ id: 1, options: { ...DEFAULT_OPTIONS, preVote } }, [1, 2, 3]));
+    const run = runOf(first, Array.from({ length: 4 }, (): Message => ({ type: "Campaign" })));
+    const timeline = right(await buildTimeline([{ name: "one", records: () => [placedRecordsOf([run], "one")] }]));
+    timeline.columns.at.set([0, 1_000, 2_000, 120_000]);
+    const campaigns = eventsOf(timeline).filter(({ kind }) => kind === "elections");
+    assertEquals(campaigns.map(({ text, times }) => [text, times]), [
+      ["Node 1 asks for votes", 1],
+      ["Node 1 asks for votes again", 2],
+      ["Node 1 asks for votes again", 1],
+    ]);
+  }
+});

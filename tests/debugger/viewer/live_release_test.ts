@@ -57,6 +57,10 @@ class Cluster {
     return null;
   }
 
+  signal(signal: "SIGSTOP" | "SIGCONT"): void {
+    Deno.kill(-this.#child.pid, signal);
+  }
+
   /** Ends all processes of the group at once. */
   async kill(): Promise<void> {
     Deno.kill(-this.#child.pid, "SIGKILL");
@@ -100,6 +104,12 @@ Deno.test(inBrowser(
         await page.locator(".logs td.committed[title^='2 of term']").first().waitFor();
         // Messages in flight at the end must not be shown as lost.
         assertEquals(await page.locator(".step b.bad").count(), 0);
+
+        first.signal("SIGSTOP");
+        await page.getByRole("banner").getByText(/3 nodes, not updating$/).waitFor();
+        first.signal("SIGCONT");
+        await page.getByRole("banner").getByText(/3 nodes, live$/).waitFor();
+        await page.getByText("Times are UTC.").waitFor();
 
         await page.evaluate(CLICK_FIRST_STEP_DURING_UPDATE);
         await page.getByRole("heading", { name: "Before the first step" }).waitFor();

@@ -218,7 +218,7 @@ test("an invalid query lists the valid terms", async () => {
     const step = find(timeline, text, { from: 0 });
     return E.isLeft(step) ? step.left : "understood";
   };
-  assertStringIncludes(problem(""), 'Type for example "key a"');
+  assertStringIncludes(problem(""), "Type what to search for. Use key, node");
   assertEquals(problem("term"), '"term" must be followed by a non-negative integer.');
   assertEquals(problem("node x"), '"node" must be followed by a non-negative integer.');
   assertEquals(problem("term -1"), '"term" must be followed by a non-negative integer.');

@@ -38,6 +38,7 @@ import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
 import { selectFinding } from "./navigation.ts";
 import { toggleTheme } from "./theme.ts";
 import { find } from "./requests.ts";
+import { namesIn } from "./file_identity.ts";
 
 export function App(): JSX.Element {
   const hasTimeline = tab.value === "replay" && branch.value !== null;
@@ -145,7 +146,8 @@ function StartScreen(): JSX.Element {
     return (
       <main class="opening">
         <p role="status">
-          This page showed <b>{wantedFile.value}</b>, which stayed on your computer. Drop it here again, or choose Open.
+          This page showed{" "}
+          <b>{namesIn(wantedFile.value)}</b>, which stayed on your computer. Drop it here again, or choose Open.
         </p>
       </main>
     );
@@ -206,7 +208,7 @@ function Summary(): JSX.Element | null {
   const { value } = branch;
   if (value === null) return null;
   const parts = [`${many(value.length, "step")} of ${many(value.nodes.length, "node")}`];
-  if (live.value) parts.push("live");
+  if (live.value) parts.push(waitReason.value === "" ? "live" : "not updating");
   else if (hasTimestamps(value)) parts.push(formatTimeRange(value.columns.at[0], value.columns.at[value.length - 1]));
   return <span class="what">{parts.join(", ")}</span>;
 }
@@ -255,6 +257,8 @@ export function Findings(): JSX.Element | null {
   );
 }
 
+const SEARCH_TERMS = "Search: key, time of day, term, index, node, ticket, step, message, election, commit, lost, late";
+
 function SearchBox(): JSX.Element {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
@@ -269,8 +273,9 @@ function SearchBox(): JSX.Element {
         id="search"
         name="query"
         type="search"
-        placeholder="key a, 00:46:16, term 3"
-        aria-label="Search: key, time of day, term, index, node, ticket, step, message, election, commit, lost, late"
+        placeholder={`term ${branch.value?.columns.term.at(-1) ?? 0}`}
+        title={SEARCH_TERMS}
+        aria-label={SEARCH_TERMS}
         onKeyDown={(event) => {
           if (event.key === "Escape") event.currentTarget.blur();
         }}

@@ -39,7 +39,11 @@ export async function buildFork(
     logged === null || number === 0 ? number : stepOfLine(base, logged.timeline.lineOf(number));
   const dropped = drop.map(stepOf);
   const forkPoint = Math.min(stepOf(at), ...dropped.map((number) => number - 1));
-  const timeline = new ForkedView(base, forkTimeline(base, { at: forkPoint, drop: dropped, insert: inserted }));
+  const timeline = new ForkedView(
+    base,
+    forkTimeline(base, { at: forkPoint, drop: dropped, insert: inserted }),
+    dropped,
+  );
   return E.right({ timeline, differsFrom: forkPoint + 1 });
 }
 

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { computed, signal } from "@preact/signals";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { MIN_UNIX_MS } from "../../timeline/index/steps.ts";
 import type { EventKind, TimelineEvent } from "../timeline_event.ts";
 import { formatTime } from "./format_time.ts";
 import { branch, selected } from "./store.ts";
@@ -48,6 +49,7 @@ export function Events(): JSX.Element {
   return (
     <section class="events" aria-labelledby="events">
       <h2 id="events">Events</h2>
+      {(branch.value?.columns.at[0] ?? 0) > MIN_UNIX_MS ? <p class="zone">Times are UTC.</p> : null}
       <Filter />
       <div
         ref={list}
@@ -78,6 +80,7 @@ function EventRow({ at, event: { number, text, times } }: { at: number; event: T
       aria-posinset={at + 1}
       aria-setsize={visibleEvents.value.length}
       style={{ top: `${ROW_HEIGHT * at}px` }}
+      title={text}
       onClick={() => jumpToStep(number)}
     >
       <time>{time}</time> {text}

@@ -14,6 +14,11 @@ const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [
 /** The option for entering a message as JSON. */
 const CUSTOM_MESSAGE = "another message …";
 
+/** The second click of a double click would fork the new fork. */
+function isRepeatedClick({ detail }: MouseEvent): boolean {
+  return detail > 1;
+}
+
 export function ForkForm(): JSX.Element {
   const [wanted, setWanted] = useState(1);
   const [json, setJson] = useState(SUGGESTIONS[0][1]);
@@ -22,7 +27,9 @@ export function ForkForm(): JSX.Element {
   // A node that is down receives nothing.
   const up = (selectedDetails.value?.nodes ?? []).filter(({ running }) => running).map(({ id }) => id);
   const node = up.includes(wanted) ? wanted : up[0] ?? wanted;
-  const drop = (): void => void forkHere(null);
+  const drop = (event: MouseEvent): void => {
+    if (!isRepeatedClick(event)) void forkHere(null);
+  };
   const insert = (event: SubmitEvent): void => {
     event.preventDefault();
     void forkHere({ node, json });
@@ -67,7 +74,7 @@ export function ForkForm(): JSX.Element {
             />
           )
           : null}
-        <button type="submit">Insert</button>
+        <button type="submit" onClick={(event) => isRepeatedClick(event) && event.preventDefault()}>Insert</button>
       </form>
       {branchIndex.value === 0 ? null : <p>This timeline is already a fork. You can fork it again.</p>}
     </details>

@@ -6,6 +6,7 @@ import { batch } from "@preact/signals";
 import type { WorkerResponse } from "../protocol.ts";
 import { fileInFragment, namesStep, withFile } from "./url_fragment.ts";
 import { client, Connection } from "./client.ts";
+import { identityOf } from "./file_identity.ts";
 import { keepInHistory } from "./playground/store.ts";
 import { fragmentOf, setFragment } from "./history.ts";
 import {
@@ -70,12 +71,14 @@ export function showTab(next: Tab): void {
 }
 
 export async function openFiles(files: readonly File[]): Promise<void> {
-  const name = files.map(({ name }) => name).join(", ");
   pendingConnection?.close();
   const connection = new Connection();
   pendingConnection = connection;
-  loadingFile.value = name;
-  const answer = await connection.ask({ type: "open", files, whole: true });
+  loadingFile.value = files.map(({ name }) => name).join(", ");
+  const [identity, answer] = await Promise.all([
+    identityOf(files),
+    connection.ask({ type: "open", files, whole: true }),
+  ]);
   if (pendingConnection !== connection) return;
   pendingConnection = null;
   loadingFile.value = null;
@@ -85,15 +88,15 @@ export async function openFiles(files: readonly File[]): Promise<void> {
     return;
   }
   // The same files may be opened again after a reload, and then keep their step.
-  if (name !== wantedFile.value || tab.value !== "replay") {
+  if (identity !== wantedFile.value || tab.value !== "replay") {
     keepInHistory();
     tab.value = "replay";
-    setFragment("replay", withFile("#", name));
+    setFragment("replay", withFile("#", identity));
   }
   client.use(connection);
   connection.onEvent = onEvent;
   hasAskedServer = false;
-  reset(name);
+  reset(identity);
   await showOpened(answer);
 }
 

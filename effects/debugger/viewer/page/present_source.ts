@@ -6,6 +6,7 @@ import type { LoggedTimeline } from "../../timeline/logged_timeline.ts";
 import type { TestStory } from "../../timeline/test_stories.ts";
 import { stepAtLine, stepAtPlace } from "../../timeline/step_at_line.ts";
 import { eventsOf } from "../events.ts";
+import { dropsIn } from "../forked_view.ts";
 import type { StepDetails } from "../step_details.ts";
 import { describeLoggedChanges } from "../state_changes.ts";
 import type { Branch } from "../protocol.ts";
@@ -36,6 +37,7 @@ export function toBranch(
   const inText = (text: string): string => foreign?.names.inText(text) ?? text;
   const { columns, length, nodes } = timeline;
   if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
+  for (const { cause } of dropsIn(timeline)) if (cause !== null) columns.marks[cause - 1] |= MARKS.lost;
   return {
     branch,
     name,
@@ -70,7 +72,9 @@ export function presentStep(details: StepDetails, branch: number, { foreign, rep
 function withoutLosses(details: StepDetails): StepDetails {
   return {
     ...details,
-    deliveries: details.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),
+    deliveries: details.deliveries.map((sent) =>
+      sent.received === null && !sent.isDropped ? { ...sent, fate: "unknown" } : sent
+    ),
   };
 }
 

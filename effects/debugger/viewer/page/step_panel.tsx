@@ -26,6 +26,11 @@ export function StepPanel(): JSX.Element {
           </span>
         )}
       </p>
+      {value.unsentBy === undefined || branch.value?.source !== "illustration" ? null : (
+        <p class="reason">
+          <b>This message comes from the log.</b> raftfold's reducer on node {nodeName(value.unsentBy)} did not send it.
+        </p>
+      )}
       {value.contents.length === 0 ? null : <ul>{value.contents.map((line, i) => <li key={i}>{line}</li>)}</ul>}
       {value.vote === null ? null : <p class="reason">{value.vote}</p>}
       {value.reason === null ? null : (
@@ -78,7 +83,14 @@ const UNDELIVERED_LABELS: Readonly<Partial<Record<Fate, string>>> = {
   unknown: "outcome unknown",
 };
 
-function deliveryLine({ what, to, fate, ignored, received }: SentMessageView): JSX.Element {
+function deliveryLine({ what, to, fate, ignored, isDropped, received }: SentMessageView): JSX.Element {
+  if (isDropped) {
+    return (
+      <>
+        {what} to {nodeName(to)}: <b class="bad">dropped in this fork</b>
+      </>
+    );
+  }
   if (ignored !== undefined) {
     const link = <StepLink number={ignored.step}>step {ignored.step}</StepLink>;
     return (

@@ -6,7 +6,7 @@
 // - `fork=0:4.1.812` drops that step from branch 0, which is the recorded one. `fork=0:4.1.812:2:JSON` gives node 2 a
 //   message after it. Each `fork` is the next branch, and `on` is the visible one.
 // - `test` is the position of the visible Go test.
-// - `file` names files from the user's computer, which a link cannot open.
+// - `file` identifies files from the user's computer, which a link cannot open.
 import type { NodeId } from "../../../../core/entry.ts";
 
 /** Opening a link computes each of its forks. */

@@ -22,6 +22,8 @@ const BACKGROUND_LOAD_DELAY_MS = 150;
 /** The minimum polling interval. Polls are also at least `POLL_BACKOFF` times the last load time apart. */
 const POLL_MS = 500;
 const POLL_BACKOFF = 2;
+/** A live view that has got nothing new for this long says so. */
+const STALE_MS = 3_000;
 
 // Each source of recordings gets a worker of its own, so the module's variables describe the one that is open.
 
@@ -31,6 +33,9 @@ const timelines: Timeline[] = [];
 let localFiles: readonly File[] = [];
 /** Whether the server's recordings are still growing. */
 let live = false;
+let lastLoadMs = Infinity;
+/** Set from a poll until the recordings next grow. */
+let staleTimer: ReturnType<typeof setTimeout> | undefined;
 /** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
 let lastSources = "";
 /** What the open source offers besides its timeline. */
@@ -93,6 +98,7 @@ async function loadPreview(served: ServedSources): Promise<boolean> {
 
 /** Schedules the next load if one is needed, and returns the response that shows the recorded timeline. */
 function opened(extent: "complete" | "preview"): WorkerResponse {
+  if (live) staleTimer = setTimeout(reportStale, 2 * STALE_MS);
   if (live) setTimeout(refresh, POLL_MS);
   else if (extent === "preview") setTimeout(refresh, BACKGROUND_LOAD_DELAY_MS);
   return {
@@ -139,22 +145,39 @@ async function load(served: ServedSources, share = 1): Promise<string | null> {
 
 /** Loads the complete recordings in the background, and keeps polling live ones. */
 async function refresh(): Promise<void> {
-  const startedAt = performance.now();
+  let startedAt = performance.now();
   try {
     const served = await fetchSources();
     const now = JSON.stringify(served);
+    startedAt = performance.now();
     if (served !== null && now !== lastSources) await reloadSources(served);
     lastSources = now;
   } catch {
     // The server may be restarting, so keep polling.
+    clearTimeout(staleTimer);
     if (live) notify({ type: "waiting", message: "The cluster is not responding. Retrying …" });
   }
   notify({ type: "progress", done: 1, total: 1 });
-  if (live) setTimeout(refresh, Math.max(POLL_MS, POLL_BACKOFF * (performance.now() - startedAt)));
+  if (!live) return;
+  // A large recording takes long every time, and a pause only once.
+  const loadMs = performance.now() - startedAt;
+  const delayMs = Math.max(POLL_MS, POLL_BACKOFF * Math.min(loadMs, lastLoadMs));
+  lastLoadMs = loadMs;
+  setTimeout(refresh, delayMs);
+  staleTimer ??= setTimeout(reportStale, STALE_MS + 2 * delayMs);
+}
+
+function reportStale(): void {
+  notify({
+    type: "waiting",
+    message: "No node has recorded a step since the last one shown. The roles may be outdated.",
+  });
 }
 
 async function reloadSources(served: ServedSources): Promise<void> {
   const error = await load(served);
+  clearTimeout(staleTimer);
+  staleTimer = undefined;
   if (error === null) notify({ type: "grown", branch: recordedBranch(timelines[0], source, "complete") });
   else notify({ type: live ? "waiting" : "failed", message: error });
 }
