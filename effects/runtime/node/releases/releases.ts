@@ -336,7 +336,8 @@ export class Releases {
       void this.#try(++this.#trialCount);
       return;
     }
-    const update = { appVersion: due.to, machineSwitch: { ...due, time: this.#passedTime } };
+    const machineSwitch = { ...due, time: this.#passedTime, edition: this.#parts.versions.triedEdition };
+    const update = { appVersion: due.to, machineSwitch };
     cluster.local.require(system.cluster.version, due.to);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);
   }
