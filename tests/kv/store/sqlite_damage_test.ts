@@ -3,14 +3,14 @@ import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
 import type { Bytes } from "../../../core/entry.ts";
-import { CheckpointRoom } from "../../../effects/kv/store/sqlite/checkpoint_room.ts";
+import { CheckpointRoom } from "../../../effects/machine/sqlite_file/checkpoint_room.ts";
 import { hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { pagesOf } from "../../../effects/kv/store/sqlite/page_reader.ts";
 import { PairReader } from "../../../effects/kv/store/sqlite/pair_reader.ts";
 import { storeError } from "../../../effects/kv/store/sqlite/row_checksum.ts";
 import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
-import { WalContents } from "../../../effects/kv/store/sqlite/wal_file.ts";
-import { WalGuard } from "../../../effects/kv/store/sqlite/wal_guard.ts";
+import { WalContents } from "../../../effects/machine/sqlite_file/wal_file.ts";
+import { Wal } from "../../../effects/machine/sqlite_file/wal.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { compareBytes, concatBytes } from "../../../effects/base/bytes.ts";
 import { StateCorruption } from "../../../effects/machine/state_machine.ts";
@@ -117,11 +117,11 @@ landingTest("a damaged WAL that held durable commits is corruption", () =>
 function killedInCheckpoint(folder: string): readonly [files: Required<Files>, before: Bytes] {
   let before: Bytes = new Uint8Array();
   const files = killed(folder, (writer, path) => {
-    const { endCheckpoint } = WalGuard.prototype;
+    const { endCheckpoint } = Wal.prototype;
     before = filesOf(path)[""];
-    WalGuard.prototype.endCheckpoint = () => {};
+    Wal.prototype.endCheckpoint = () => {};
     writer.sync({ complete: false });
-    WalGuard.prototype.endCheckpoint = endCheckpoint;
+    Wal.prototype.endCheckpoint = endCheckpoint;
   });
   return [files, before];
 }

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals, assertGreater, assertLessOrEqual, assertThrows } from "@std/assert";
 import { stub } from "@std/testing/mock";
-import { CheckpointRoom } from "../../../effects/kv/store/sqlite/checkpoint_room.ts";
+import { CheckpointRoom } from "../../../effects/machine/sqlite_file/checkpoint_room.ts";
 import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { type Clock, systemClock } from "../../../effects/base/clock/clock.ts";

@@ -6,25 +6,24 @@
 //
 // The record, `pairs-0.db-current`, is a line of numbers, padded to 512 bytes: the database in use, the one that a
 // restore is building or 0, and the replaced ones that are not deleted yet.
-import fs, { closeSync, existsSync, openSync, rmSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import fs, { existsSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import { makeDirectory } from "../../../base/input/data_dir.ts";
 import { isForbidden } from "../../../base/input/file_error.ts";
 import { withSpareFiles } from "../../../base/platform/spare_files.ts";
-import { fsyncDescriptor, fsyncDirectory, fsyncFile, renameFile } from "../../../base/platform/fsync.ts";
+import { fsyncDirectory, fsyncFile, renameFile } from "../../../base/platform/fsync.ts";
 import { mayRead } from "../../../base/platform/permissions.ts";
 import { STORED_FAMILIES } from "../pair.ts";
-import { headerOf } from "./database_header.ts";
-import { withFile } from "./read_file.ts";
+import { headerOf } from "../../../machine/sqlite_file/database_header.ts";
+import { createFile, FILE_SUFFIXES, firstUnused, overwrite, withFile } from "../../../machine/sqlite_file/files.ts";
 
 /** The suffix of an empty file beside a database that is empty because its predecessor was deleted to make room. */
 const DISCARDED = "-discarded";
 
 /** The files that make up a database. */
-const SUFFIXES = ["-wal", "-shm", "-journal", "", "-mark", DISCARDED];
+const SUFFIXES = [...FILE_SUFFIXES, DISCARDED];
 
 /**
  * Releases up to 0.10.0 delete every file with such a name when they start. So no user keeps one, and the record cannot
@@ -168,27 +167,6 @@ export function makeFolder(folder: string): void {
   if (makeDirectory(folder) && mayRead(`${folder}/..`)) fsyncDirectory(`${folder}/..`);
 }
 
-/**
- * Creates an empty file with owner-only permissions. An existing file is not opened, because closing it would release
- * the POSIX locks that SQLite holds on it in this process.
- */
-export function createFile(path: string): void {
-  if (!existsSync(path)) closeSync(openSync(path, "a", 0o600));
-}
-
-/** Durably writes a small file in place, which needs no free space once the file exists. */
-export function overwrite(path: string, bytes: Uint8Array): void {
-  const isNew = isMissing(path);
-  const file = withSpareFiles(() => fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600));
-  try {
-    fs.writeSync(file, bytes, 0, bytes.length, 0);
-    fsyncDescriptor(file);
-  } finally {
-    fs.closeSync(file);
-  }
-  if (isNew) fsyncDirectory(dirname(path));
-}
-
 /** Throws the operating system's error if `folder` is not writable. SQLite's own error omits the cause. */
 export function checkWritable(folder: string): void {
   const path = `${folder}/written-by-${process.pid}`;
@@ -209,13 +187,6 @@ export function isDiscarded(folder: string, number: number): boolean {
 
 export function quarantinedPath(folder: string): string {
   return `${folder}/corrupt.db`;
-}
-
-/** The first of the paths for the numbers from 1 that is not in use. */
-export function firstUnused(pathOf: (number: number) => string, isUsed: (path: string) => boolean): string {
-  let number = 1;
-  while (isUsed(pathOf(number))) number++;
-  return pathOf(number);
 }
 
 /** The first number from `from` on for which SQLite would find no existing file. */

@@ -10,14 +10,14 @@
 // 3. The database that has applied the most wins, because a copy is never ahead of its original.
 //
 // If two are still equal, the store refuses to start. A *checkpoint mark* is the file `pairs-N.db-mark`, which the store writes
-// beside a database that it has used (`checkpoint_mark.ts`).
+// beside a database that it has used (`machine/sqlite_file/checkpoint_record.ts`).
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import { StateCorruption } from "../../../machine/state_machine.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
-import { readMark } from "./checkpoint_mark.ts";
+import { readRecord } from "../../../machine/sqlite_file/checkpoint_record.ts";
 import {
   databasePath,
   freeNumber,
@@ -28,7 +28,7 @@ import {
 } from "./database_files.ts";
 import { storeError } from "./row_checksum.ts";
 import { BUSY_TIMEOUT_MS, PAGE_BYTES, readFacts } from "./schema.ts";
-import { headerOf } from "./database_header.ts";
+import { headerOf } from "../../../machine/sqlite_file/database_header.ts";
 
 /** Matches a database and its checkpoint mark. A mark without its database shows that the database was lost. */
 const NAME = /^pairs-([1-9]\d{0,14})\.db(?:-mark)?$/;
@@ -108,13 +108,13 @@ function mostAdvanced(folder: string, contenders: readonly number[]): number {
   );
 }
 
-/** The applied index. If the database is corrupt or missing, its mark still says how far it had come. */
+/** The applied index. If the database is corrupt or missing, its checkpoint record still says how far it had come. */
 function progressOf(folder: string, number: number): number {
   const path = databasePath(folder, number);
-  return Math.max(hasContent(path) ? appliedIn(path) : NO_PROGRESS, readMark(path)?.durable ?? NO_PROGRESS);
+  return Math.max(hasContent(path) ? appliedIn(path) : NO_PROGRESS, readRecord(path)?.durable ?? NO_PROGRESS);
 }
 
-/** Breaks a tie: an existing file ranks above a missing one, and a file with a mark above both. */
+/** Breaks a tie: an existing file ranks above a missing one, and a file with a checkpoint record above both. */
 function evidenceFor(folder: string, number: number): number {
   return Number(hasContent(databasePath(folder, number))) + Number(hasMarkedDatabase(folder, number));
 }

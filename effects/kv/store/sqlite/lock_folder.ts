@@ -4,7 +4,8 @@ import { accessAdvice, describeFileError, withAccessAdvice } from "../../../base
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
-import { checkWritable, createFile, LOCK, makeFolder } from "./database_files.ts";
+import { createFile } from "../../../machine/sqlite_file/files.ts";
+import { checkWritable, LOCK, makeFolder } from "./database_files.ts";
 
 /** How long to wait for a terminated worker to release the lock. */
 const LOCK_TIMEOUT_MS = 1000;

@@ -10,7 +10,8 @@ import { checksum } from "../../../wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
 import { blob } from "../../../base/platform/sqlite_blob.ts";
-import { createFile, PAGE_BYTES } from "./database_files.ts";
+import { createFile } from "../../../machine/sqlite_file/files.ts";
+import { PAGE_BYTES } from "./database_files.ts";
 import { PairReader } from "./pair_reader.ts";
 import { corruptTable, RECORDS, rowChecksum, tableName } from "./row_checksum.ts";
 

@@ -1,7 +1,7 @@
 // The main thread's handle on the SQLite worker.
 import { StateCorruption } from "../../../machine/state_machine.ts";
 import { WorkerPort } from "../../../base/platform/worker_port.ts";
-import { StoreFailure } from "../store.ts";
+import { WorkerCalls } from "../../../machine/sqlite_file/worker_calls.ts";
 // The static import puts the worker into the module graph, where caching, vendoring and `deno compile` find it.
 import { STORE_WORKER } from "./sqlite_worker.ts";
 import type { ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
@@ -10,37 +10,28 @@ import type { ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts"
 export class WorkerClient {
   readonly #port = new WorkerPort<WorkerRequest, WorkerReply>(STORE_WORKER, {
     receive: (reply) => this.#receive(reply),
-    failed: (error) => this.#fail(`The SQLite worker failed: ${error.message}`),
+    failed: (error) => this.#calls.failAll(`The SQLite worker failed: ${error.message}`),
   });
-  /** Calls that await a reply, in request order. */
-  readonly #pending: { resolve(result: unknown): void; reject(error: Error): void }[] = [];
-  #failure: StoreFailure | null = null;
+  readonly #calls = new WorkerCalls();
 
   /** Whether a call awaits its reply. */
   get isBusy(): boolean {
-    return this.#pending.length > 0;
+    return this.#calls.isBusy;
   }
 
   call<R extends WorkerRequest>(request: R, transfer: ArrayBuffer[] = []): Promise<ResultOf<R["type"]>> {
-    if (this.#failure !== null) return Promise.reject(this.#failure);
-    this.#port.post(request, transfer);
-    return new Promise((resolve, reject) => this.#pending.push({ resolve, reject }));
+    return this.#calls.add(() => this.#port.post(request, transfer));
   }
 
   /** Stops the worker immediately and rejects pending calls. */
   terminate(): void {
     this.#port.terminate();
-    this.#fail("The store is closed.");
+    this.#calls.failAll("The store is closed.");
   }
 
   #receive(reply: WorkerReply): void {
-    if (reply.type === "Done") this.#pending.shift()?.resolve(reply.result);
-    else if (reply.type === "Corrupt") this.#pending.shift()?.reject(new StateCorruption(reply.message));
-    else this.#fail(reply.message);
-  }
-
-  #fail(message: string): void {
-    this.#failure ??= new StoreFailure(message);
-    for (const { reject } of this.#pending.splice(0)) reject(this.#failure);
+    if (reply.type === "Done") this.#calls.resolveNext(reply.result);
+    else if (reply.type === "Corrupt") this.#calls.rejectNext(new StateCorruption(reply.message));
+    else this.#calls.failAll(reply.message);
   }
 }

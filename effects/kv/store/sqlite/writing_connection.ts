@@ -3,20 +3,20 @@
 // Each flush is one transaction, unless the disk is nearly full (`stepwise_commit.ts`). In WAL mode with
 // `synchronous = NORMAL`, a transaction is atomic at once but durable only after a checkpoint.
 //
-// - The *generation* is a counter in the database that every commit raises. With it, `wal_guard.ts` finds the last commit in the WAL.
-// - *Room* is space in the database file that is reserved for the next checkpoint (`checkpoint_room.ts`).
+// `machine/sqlite_file/` keeps the file, as docs/maintainers/sqlite-file.md explains.
+//
 // - A stepwise commit first stores a copy of its rows, in *parts*. The rows are *pending* until they are in their tables.
 // - An *obstacle* is what a commit or a checkpoint must wait for. The obstacle "connection" is another program's lock.
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
-import { spaceLimitOf } from "../../../base/input/no_space.ts";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
-import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
-import { CheckpointRoom } from "./checkpoint_room.ts";
+import { CheckpointRoom } from "../../../machine/sqlite_file/checkpoint_room.ts";
+import { advanceGeneration, generationOf, pragmaOf } from "../../../machine/sqlite_file/database_header.ts";
+import { hindranceIn, Wal } from "../../../machine/sqlite_file/wal.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
 import { countParts, keepParts } from "./pending_rows.ts";
@@ -32,7 +32,6 @@ import {
   Tables,
 } from "./schema.ts";
 import { forEachSorted } from "./sorted_records.ts";
-import { WalGuard } from "./wal_guard.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
 import { StepwiseCommit } from "./stepwise_commit.ts";
 
@@ -53,7 +52,7 @@ export class WritingConnection {
   /** False for a version 1 database, which must be converted before it is written to. */
   readonly hasChecksums: boolean;
   readonly #path: string;
-  readonly #wal: WalGuard;
+  readonly #wal: Wal;
   readonly #database: DatabaseSync;
   readonly #room: CheckpointRoom;
   readonly #stepwise: StepwiseCommit;
@@ -70,7 +69,7 @@ export class WritingConnection {
   /** Opens or creates the database at `path`. Throws if it is corrupt or not a RaftKV database. */
   constructor(path: string, cacheBytes: number) {
     this.#path = path;
-    const wal = new WalGuard(path);
+    const wal = new Wal(path);
     this.#wal = wal;
     // The process may have been killed during a transaction that filled the disk.
     const wasNearlyFull = isNearlyFull(this.#scratchBytes());
@@ -100,7 +99,7 @@ export class WritingConnection {
   /** Completes what a killed process has left. Space is freed first, because the last step needs some. */
   #recover({ wasNearlyFull }: { readonly wasNearlyFull: boolean }): void {
     // 1. Make all commits durable, and move them from the WAL into the database file.
-    this.#wal.opened(this.#generation());
+    this.#wal.opened(generationOf(this.#database));
     if (this.#wal.isCheckpointed) this.#wal.endCheckpoint(this.#applied);
     else this.sync();
 
@@ -124,7 +123,7 @@ export class WritingConnection {
       durable: this.#wal.durable,
       counts: this.#tables.families.map(({ count }) => count),
       logBytes: this.#wal.bytes,
-      fileBytes: this.#pragma("page_count") * PAGE_BYTES,
+      fileBytes: pragmaOf(this.#database, "page_count") * PAGE_BYTES,
       freeBytes: this.#unusedBytes(),
       scratchBytes: this.#scratchBytes(),
       hasPending: this.#stepwise.isUnfinished,
@@ -202,9 +201,7 @@ export class WritingConnection {
   /** Empties the WAL file if it is checkpointed and no reader is using it. */
   truncateWal({ isPinned = false } = {}): void {
     if (!this.#wal.isCheckpointed) return;
-    const row = this.#withBusyTimeout(0, () => this.#database.prepare("PRAGMA wal_checkpoint(TRUNCATE)").get());
-    this.#wal.changed();
-    const isEmptied = row?.busy === 0 || this.#wal.bytes === 0;
+    const isEmptied = this.#withBusyTimeout(0, () => this.#wal.truncate(this.#database));
     const reader = isPinned ? "snapshot" : "connection";
     this.#checkpointObstacle = isEmptied ? null : reader;
   }
@@ -265,15 +262,14 @@ export class WritingConnection {
     try {
       this.#withBusyTimeout(WRITE_LOCK_TIMEOUT_MS, () => this.#database.exec("BEGIN IMMEDIATE"));
       this.#room.begin();
-      // Each commit advances the database's generation.
-      this.#database.exec(`PRAGMA user_version = ${(this.#pragma("user_version") + 1) | 0}`);
+      advanceGeneration(this.#database);
       write();
       this.#wal.changed();
       this.#commitObstacle = null;
       this.#neededBytes = 0;
       return true;
     } catch (error) {
-      this.#commitObstacle = this.#obstacleIn(error);
+      this.#commitObstacle = hindranceIn(error, this.#path);
       try {
         this.#database.exec("ROLLBACK");
       } catch {
@@ -281,7 +277,7 @@ export class WritingConnection {
       }
       if (this.#isLockedOut) return false;
       // The disk is full. Free what the failed transaction has written, and secure the room for checkpointing the earlier ones.
-      this.#wal.trim(this.#generation());
+      this.#wal.trim(generationOf(this.#database));
       this.#room.reserve();
       this.#tables = new Tables(this.#database); // Discards the buffered rows and their counts.
       return false;
@@ -291,27 +287,15 @@ export class WritingConnection {
   /** Returns what has kept the checkpoint from completing, or null. The WAL keeps the pages for the next attempt. */
   #checkpoint(): ObstacleCause | null {
     try {
-      const generation = this.#generation();
+      const generation = generationOf(this.#database);
       const scratchBytes = this.#scratchBytes();
       this.#database.exec(`PRAGMA journal_size_limit = ${Math.min(MAX_IDLE_WAL_BYTES, scratchBytes)}`);
       // The unused end of the WAL may be the only room for the database to grow.
       if (isNearlyFull(scratchBytes)) this.#wal.trim(generation);
-      this.#wal.beginCheckpoint(generation);
-      const row = this.#database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get();
-      // SQLite fsyncs the database only after a checkpoint that covers the whole WAL.
-      if (row?.busy !== 0 || row.log !== row.checkpointed) return "connection";
-      this.#wal.endCheckpoint(this.#applied);
-      return null;
+      return this.#wal.checkpoint(this.#database, { applied: this.#applied, generation });
     } catch (error) {
-      return this.#obstacleIn(error);
+      return hindranceIn(error, this.#path);
     }
-  }
-
-  /** Rethrows an error that waiting cannot cure. */
-  #obstacleIn(error: unknown): ObstacleCause {
-    const cause = isLocked(error) ? "connection" : spaceLimitOf(error, { directory: dirname(this.#path) });
-    if (cause === null) throw error;
-    return cause;
   }
 
   #withBusyTimeout<A>(ms: number, work: () => A): A {
@@ -323,18 +307,9 @@ export class WritingConnection {
     }
   }
 
-  #pragma(name: string): number {
-    return Number(this.#database.prepare(`PRAGMA ${name}`).get()?.[name] ?? 0);
-  }
-
-  /** The generation of the last commit, as `generationIn` reads it from a file. */
-  #generation(): number {
-    return (this.#pragma("user_version") + this.#pragma("schema_version")) | 0;
-  }
-
   /** The size of the free pages in the database. */
   #unusedBytes(): number {
-    return this.#pragma("freelist_count") * PAGE_BYTES;
+    return pragmaOf(this.#database, "freelist_count") * PAGE_BYTES;
   }
 
   #volumeFreeBytes(): number {
@@ -362,8 +337,4 @@ function prepareToWrite(database: DatabaseSync, durable: number): void {
 /** Whether the share of the free space that one operation may take has fallen to its minimum. */
 function isNearlyFull(scratchBytes: number): boolean {
   return scratchBytes === MIN_SCRATCH_BYTES;
-}
-
-function isLocked(error: unknown): boolean {
-  return reasonOf(error).startsWith("database is locked");
 }

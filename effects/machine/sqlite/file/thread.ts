@@ -2,6 +2,7 @@
 import { type WorkerListener, WorkerPort } from "../../../base/platform/worker_port.ts";
 import { processEnvironments, WorkerProcess } from "../../../base/platform/worker_process.ts";
 import { reasonOf } from "../../../base/reason.ts";
+import { WorkerCalls } from "../../sqlite_file/worker_calls.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
 import { SqlError } from "../sql/errors.ts";
@@ -14,9 +15,7 @@ export class Thread {
   /** Why `preferProcess` could not start a process. */
   whyNoProcess: string | null = null;
   #port: WorkerPort<JobRequest, JobReply> | WorkerProcess<JobRequest, JobReply> | null = null;
-  /** In the order of the requests. */
-  readonly #pending: { resolve(result: unknown): void; reject(error: Error): void }[] = [];
-  #failure: Error | null = null;
+  #calls = new WorkerCalls();
   /** Resolves when the worker has failed, which for a process includes any end. */
   #failed: Promise<void> = Promise.resolve();
 
@@ -25,7 +24,7 @@ export class Thread {
   }
 
   get isUsable(): boolean {
-    return this.#failure === null;
+    return this.#calls.failure === null;
   }
 
   /** Starts the worker, in a process of its own if possible. Resolves when it is ready for jobs. */
@@ -38,7 +37,7 @@ export class Thread {
         this.whyNoProcess = isReady ? null : `no process could load ${MACHINE_WORKER.url}`;
         if (isReady) return;
         this.#port = null;
-        this.#failure = null;
+        this.#calls = new WorkerCalls();
       }
     } catch (error) {
       this.whyNoProcess = reasonOf(error);
@@ -50,11 +49,9 @@ export class Thread {
     name: Name,
     ...parameters: Parameters<Jobs[Name]>
   ): Promise<Awaited<ReturnType<Jobs[Name]>>> {
-    return new Promise((resolve, reject) => {
-      if (this.#failure !== null) throw this.#failure;
+    return this.#calls.add(() => {
       this.#port ??= new WorkerPort(MACHINE_WORKER, this.#newListener());
       this.#port.post({ name, parameters });
-      this.#pending.push({ resolve, reject });
     });
   }
 
@@ -67,7 +64,7 @@ export class Thread {
       await this.run("close").catch(() => {});
       this.#port.terminate();
     }
-    this.#fail("The database is closed.");
+    this.#calls.failAll("The database is closed.");
   }
 
   #newListener(): WorkerListener<JobReply> {
@@ -76,21 +73,15 @@ export class Thread {
     return {
       receive: (reply) => this.#receive(reply),
       failed: (error) => {
-        this.#fail(`The SQLite worker has failed: ${error.message}`);
+        this.#calls.failAll(`The SQLite worker has failed: ${error.message}`);
         failed.resolve();
       },
     };
   }
 
   #receive(reply: JobReply): void {
-    const pending = this.#pending.shift();
-    if (reply.type === "Done") pending?.resolve(reply.result);
-    else pending?.reject(errorOf(reply));
-  }
-
-  #fail(message: string): void {
-    this.#failure ??= new StoreFailure(message);
-    for (const { reject } of this.#pending.splice(0)) reject(this.#failure);
+    if (reply.type === "Done") this.#calls.resolveNext(reply.result);
+    else this.#calls.rejectNext(errorOf(reply));
   }
 }
 

@@ -9,10 +9,10 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
-import { volumeSpace } from "../../../base/disk/volume.ts";
-import { spaceLimitOf, withSpaceCause } from "../../../base/input/no_space.ts";
-import { withSpareFiles } from "../../../base/platform/spare_files.ts";
-import { PAGE_BYTES } from "./schema.ts";
+import { volumeSpace } from "../../base/disk/volume.ts";
+import { spaceLimitOf, withSpaceCause } from "../../base/input/no_space.ts";
+import { withSpareFiles } from "../../base/platform/spare_files.ts";
+import { pragmaOf } from "./database_header.ts";
 
 /** The offset of SQLite's lock page. SQLite never writes it, and on Windows, its locks forbid writing there. */
 export const LOCK_PAGE_AT = 1 << 30;
@@ -81,10 +81,11 @@ export class CheckpointRoom {
   }
 
   #extend(needed: number): void {
-    const zeros = new Uint8Array(PAGE_BYTES);
+    const pageBytes = pragmaOf(this.#database, "page_size");
+    const zeros = new Uint8Array(pageBytes);
     for (let at = this.#fileBytes(); at < needed; at = this.#fileBytes()) {
-      if (at === LOCK_PAGE_AT) fs.ftruncateSync(this.#open("truncate"), at + PAGE_BYTES);
-      else fs.writeSync(this.#open("append"), zeros, 0, PAGE_BYTES - at % PAGE_BYTES);
+      if (at === LOCK_PAGE_AT) fs.ftruncateSync(this.#open("truncate"), at + pageBytes);
+      else fs.writeSync(this.#open("append"), zeros, 0, pageBytes - at % pageBytes);
     }
   }
 
@@ -108,7 +109,6 @@ export class CheckpointRoom {
   }
 
   #databaseBytes(): number {
-    const pragma = (name: string): number => Number(this.#database.prepare(`PRAGMA ${name}`).get()?.[name]);
-    return pragma("page_count") * pragma("page_size");
+    return pragmaOf(this.#database, "page_count") * pragmaOf(this.#database, "page_size");
   }
 }

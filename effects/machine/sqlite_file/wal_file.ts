@@ -2,9 +2,8 @@
 //
 // A WAL is a header and a series of *frames*, each with a new version of one page of the database. The last frame of a
 // transaction is its *commit frame*. SQLite overwrites a WAL from the beginning when it reuses it, and then picks a new
-// *salt*, so frames with another salt are left over. A database's *generation* rises with every commit
-// (`database_header.ts`).
-import { type Read, withFile } from "./read_file.ts";
+// *salt*, so frames with another salt are left over.
+import { type Read, withFile } from "./files.ts";
 import { DATABASE_HEADER_BYTES, generationIn, isLater } from "./database_header.ts";
 
 export const WAL_HEADER_BYTES = 32;
@@ -26,7 +25,7 @@ export class WalContents {
   pageBytes = 0;
   /** The size of the database after the last commit, in pages. */
   pageCount = 0;
-  /** Null if no commit has changed the first page, which is possible up to release 0.9.0. */
+  /** Null if no commit has changed the first page, as in RaftKV up to 0.9.0, and in a machine up to 0.17.0. */
   generation: number | null = null;
   /** The offset of the latest version of each page, by page number. */
   readonly pages = new Map<number, number>();

@@ -2,7 +2,8 @@
 //
 // The header gives the database's *generation*, a number that rises with every commit. It shows which of two versions
 // of a database is the later one.
-import { withFile } from "./read_file.ts";
+import type { DatabaseSync } from "node:sqlite";
+import { withFile } from "./files.ts";
 
 /** The part of a database's first page that holds its size and its generation. */
 export const DATABASE_HEADER_BYTES = 64;
@@ -33,11 +34,25 @@ export function headerOf(path: string): DatabaseHeader | null {
 }
 
 /**
- * The generation of the database whose first page starts at offset `at`. It rises with every commit: the store counts
+ * The generation of the database whose first page starts at offset `at`. It rises with every commit: raftfold counts
  * its own in `user_version`, and SQLite counts the others that can move rows, such as `VACUUM`, in `schema_version`.
  */
 export function generationIn(view: DataView, at = 0): number {
   return (view.getInt32(at + DATABASE_AT.userVersion) + view.getInt32(at + DATABASE_AT.schemaVersion)) | 0;
+}
+
+/** The generation that a connection sees. */
+export function generationOf(database: DatabaseSync): number {
+  return (pragmaOf(database, "user_version") + pragmaOf(database, "schema_version")) | 0;
+}
+
+/** Call in every transaction that writes. */
+export function advanceGeneration(database: DatabaseSync): void {
+  database.prepare(`PRAGMA user_version = ${(pragmaOf(database, "user_version") + 1) | 0}`).run();
+}
+
+export function pragmaOf(database: DatabaseSync, name: string): number {
+  return Number(database.prepare(`PRAGMA ${name}`).get()?.[name] ?? 0);
 }
 
 /** Compares two generations, which wrap around. */

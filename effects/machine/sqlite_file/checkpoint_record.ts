@@ -1,25 +1,23 @@
-// The *mark*: a small file beside a store's database, in which the store announces each checkpoint of SQLite's
-// write-ahead log (WAL). `recover_files.ts` uses it to detect a damaged WAL.
+// The *checkpoint record*: the small file `NAME-mark` beside a database, in which its writer announces each checkpoint of
+// SQLite's write-ahead log (WAL). `recover_files.ts` uses it to detect a damaged WAL.
 //
-// The mark has 512 bytes. The first 32 hold a checksum, the WAL's salt and size at the last checkpoint, whether that
-// checkpoint has ended, and the durable index. Until it has ended, the rest holds its expected result: the checksums of
-// up to 59 pages, and the database's *generation*. That is the sum of its `schema_version` and its `user_version`, and
-// rises with each commit.
-import { checksum } from "../../../wire/checksum.ts";
-import { overwrite } from "./database_files.ts";
+// It has 512 bytes. The first 32 hold a checksum, the WAL's salt and size at the last checkpoint, whether that checkpoint
+// has ended, and the durable index. Until it has ended, the rest holds its expected result: the database's generation, and
+// the checksums of up to 59 pages.
+import { checksum } from "../../wire/checksum.ts";
 import type { WalContents } from "./wal_file.ts";
-import { withFile } from "./read_file.ts";
+import { overwrite, withFile } from "./files.ts";
 
-/** Describes the last checkpoint that the store began. */
-export interface Mark {
+/** Describes the last checkpoint that was begun. */
+export interface CheckpointRecord {
   /** The salt and the committed size of the WAL at its start. */
   readonly salt: bigint;
   readonly bytes: number;
-  /** Whether the store has seen it end. */
+  /** Whether the writer has seen it end. */
   readonly isComplete: boolean;
-  /** The highest applied index that the store has reported as durable. */
+  /** The highest applied index that was reported as durable. */
   readonly durable: number;
-  /** Absent once it is complete, and in the marks of releases up to 0.9.0. */
+  /** Absent once it is complete, and in the records of releases up to 0.9.0. */
   readonly result?: CheckpointResult;
 }
 
@@ -38,9 +36,9 @@ const DURABLE_AT = 20;
 const IS_COMPLETE_AT = 28;
 const RESULT_GENERATION_AT = HEAD_BYTES;
 const RESULT_PAGES_AT = HEAD_BYTES + 4;
-/** One sector, so that a power failure cannot tear the mark. */
-const MARK_BYTES = 512;
-const RESULT_CHECKSUM_AT = MARK_BYTES - 4;
+/** One sector, so that a power failure cannot tear the record. */
+const RECORD_BYTES = 512;
+const RESULT_CHECKSUM_AT = RECORD_BYTES - 4;
 const MAX_RESULT_PAGES = (RESULT_CHECKSUM_AT - RESULT_PAGES_AT) / 8;
 
 /**
@@ -59,26 +57,26 @@ export function resultOf(wal: WalContents, generation: number): CheckpointResult
   return { generation, pages: pages ?? [] };
 }
 
-/** Durably replaces the mark of the database at `database`. */
-export function writeMark(database: string, mark: Mark): void {
-  const bytes = new Uint8Array(MARK_BYTES);
+/** Durably replaces the record of the database at `database`. */
+export function writeRecord(database: string, record: CheckpointRecord): void {
+  const bytes = new Uint8Array(RECORD_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setBigUint64(SALT_AT, mark.salt);
-  view.setFloat64(WAL_BYTES_AT, mark.bytes);
-  view.setFloat64(DURABLE_AT, mark.durable);
-  view.setUint32(IS_COMPLETE_AT, Number(mark.isComplete));
+  view.setBigUint64(SALT_AT, record.salt);
+  view.setFloat64(WAL_BYTES_AT, record.bytes);
+  view.setFloat64(DURABLE_AT, record.durable);
+  view.setUint32(IS_COMPLETE_AT, Number(record.isComplete));
   view.setUint32(0, checksum(bytes, 4, HEAD_BYTES));
-  if (mark.result !== undefined) {
-    view.setInt32(RESULT_GENERATION_AT, mark.result.generation);
-    mark.result.pages.flat().forEach((number, i) => view.setUint32(RESULT_PAGES_AT + 4 * i, number));
+  if (record.result !== undefined) {
+    view.setInt32(RESULT_GENERATION_AT, record.result.generation);
+    record.result.pages.flat().forEach((number, i) => view.setUint32(RESULT_PAGES_AT + 4 * i, number));
     view.setUint32(RESULT_CHECKSUM_AT, checksum(bytes, 4, RESULT_CHECKSUM_AT));
   }
   overwrite(`${database}-mark`, bytes);
 }
 
-/** Returns null if the mark is missing or corrupt. The next checkpoint writes it again. */
-export function readMark(database: string): Mark | null {
-  const view = withFile(`${database}-mark`, (read) => read(0, MARK_BYTES) ?? read(0, HEAD_BYTES));
+/** Returns null if the record is missing or corrupt. The next checkpoint writes it again. */
+export function readRecord(database: string): CheckpointRecord | null {
+  const view = withFile(`${database}-mark`, (read) => read(0, RECORD_BYTES) ?? read(0, HEAD_BYTES));
   if (view === null) return null;
   const bytes = new Uint8Array(view.buffer);
   if (view.getUint32(0) !== checksum(bytes, 4, HEAD_BYTES)) return null;
@@ -88,7 +86,7 @@ export function readMark(database: string): Mark | null {
     durable: view.getFloat64(DURABLE_AT),
     isComplete: view.getUint32(IS_COMPLETE_AT) === 1,
   };
-  if (bytes.length < MARK_BYTES || view.getUint32(RESULT_CHECKSUM_AT) !== checksum(bytes, 4, RESULT_CHECKSUM_AT)) {
+  if (bytes.length < RECORD_BYTES || view.getUint32(RESULT_CHECKSUM_AT) !== checksum(bytes, 4, RESULT_CHECKSUM_AT)) {
     return head;
   }
   const pages = Array.from({ length: MAX_RESULT_PAGES }, (_, i) => RESULT_PAGES_AT + 8 * i)

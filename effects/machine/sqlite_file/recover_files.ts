@@ -2,12 +2,12 @@
 //
 // Recovery silently ends at the first bad frame. If a checkpoint has already copied later frames to the database, the
 // remaining ones hide some of the newer pages but not others. And without its WAL, a database whose checkpoint was
-// interrupted is a mixture of two states. Every row still has a valid checksum, but the applied index no longer matches
+// interrupted is a mixture of two states. Every page still looks valid, but the applied index no longer matches
 // the rows, and writes would be applied twice.
 //
-// So the store announces each checkpoint in a small file beside the database, the mark. The mark alone cannot show whether
-// a checkpoint finished, because SQLite also checkpoints without the store: for any other connection that asks, and
-// when the last one closes. It then deletes or overwrites the WAL. The mark therefore describes the checkpoint's result,
+// So the writer announces each checkpoint in the checkpoint record. That record alone cannot show whether a
+// checkpoint finished, because SQLite also checkpoints without raftfold: for any other connection that asks, and
+// when the last one closes. It then deletes or overwrites the WAL. The record therefore describes the checkpoint's result,
 // and recovery looks for that in the database file:
 //
 // | the WAL          | the database file                                      | recovery                       |
@@ -16,26 +16,23 @@
 // | is gone or short | has the result of the checkpoint, or a later one       | uses the file alone            |
 // | is gone          | has the generation of that result, but other pages     | reports that it cannot verify  |
 // | is gone or short | lacks that result otherwise                            | reports corruption             |
-// | is gone or short | cannot be compared, because 0.9.0 has written the mark | reports that it cannot verify  |
-//
-// A *generation* is a counter in the database that rises with each commit. `checkpoint_mark.ts` has the mark's format.
+// | is gone or short | cannot be compared, because the record is 0.9.0's      | reports that it cannot verify  |
 import fs from "node:fs";
 import { dirname } from "node:path";
-import { isMissing } from "../../../base/disk/unlinked.ts";
-import { StateCorruption } from "../../../machine/state_machine.ts";
-import { renameFile } from "../../../base/platform/fsync.ts";
+import { isMissing } from "../../base/disk/unlinked.ts";
+import { StateCorruption } from "../state_machine.ts";
+import { renameFile } from "../../base/platform/fsync.ts";
 import { LOCK_PAGE_AT } from "./checkpoint_room.ts";
-import { firstUnused } from "./database_files.ts";
 import { WalContents } from "./wal_file.ts";
 import { DATABASE_HEADER_BYTES, type DatabaseHeader, headerOf, isLater } from "./database_header.ts";
-import { withFile } from "./read_file.ts";
-import { type CheckpointResult, checksumOf, type Mark, readMark } from "./checkpoint_mark.ts";
+import { firstUnused, withFile } from "./files.ts";
+import { type CheckpointRecord, type CheckpointResult, checksumOf, readRecord } from "./checkpoint_record.ts";
 
-const NO_MARK: Mark = { salt: 0n, bytes: 0, isComplete: true, durable: 0 };
+const NO_RECORD: CheckpointRecord = { salt: 0n, bytes: 0, isComplete: true, durable: 0 };
 
 /** The state of the files when SQLite may open them. */
 export interface Recovered {
-  readonly mark: Mark;
+  readonly record: CheckpointRecord;
   readonly wal: WalContents;
   /** Describes the damage that recovery has worked around, or null. */
   readonly notice: string | null;
@@ -43,39 +40,39 @@ export interface Recovered {
 
 /** Checks the files of the database at `path` before SQLite opens them. Throws `StateCorruption`. */
 export function recoverFiles(path: string): Recovered {
-  const mark = readMark(path) ?? NO_MARK;
+  const record = readRecord(path) ?? NO_RECORD;
   // The WAL is read first, because another connection may checkpoint and delete it meanwhile.
   const wal = new WalContents(`${path}-wal`);
   const header = readHeader(path);
-  const damage = damageOf(wal, mark, header);
+  const damage = damageOf(wal, record, header);
   const usesWal = wal.bytes > 0 && damage === null;
-  if (!usesWal && !mark.isComplete) checkResult(path, header, mark, damage);
+  if (!usesWal && !record.isComplete) checkResult(path, header, record, damage);
   if (header !== null) checkSize(path, header, usesWal ? wal : null);
-  if (damage === null) return { mark, wal, notice: null };
+  if (damage === null) return { record, wal, notice: null };
 
   // The database file is complete by itself, and SQLite must not apply the damaged WAL on top of it.
-  const numberedPath = (n: number): string => `${dirname(path)}/corrupt-${mark.durable}${n > 1 ? `-${n}` : ""}.wal`;
+  const numberedPath = (n: number): string => `${dirname(path)}/corrupt-${record.durable}${n > 1 ? `-${n}` : ""}.wal`;
   const kept = firstUnused(numberedPath, fs.existsSync);
   renameFile(wal.path, kept);
   return {
-    mark,
+    record,
     wal: new WalContents(wal.path),
     notice: `The database continues from its last checkpoint, because ${damage}. The WAL was renamed to ${kept}.`,
   };
 }
 
 /** Says why the WAL is known to have lost frames, or returns null. */
-function damageOf(wal: WalContents, mark: Mark, header: Header | null): string | null {
-  if (wal.salt === mark.salt && wal.bytes < mark.bytes) {
-    return `its WAL is intact only up to byte ${wal.bytes} of ${mark.bytes}`;
+function damageOf(wal: WalContents, record: CheckpointRecord, header: Header | null): string | null {
+  if (wal.salt === record.salt && wal.bytes < record.bytes) {
+    return `its WAL is intact only up to byte ${wal.bytes} of ${record.bytes}`;
   }
-  // The mark does not know the checkpoints of other connections.
+  // The record does not know the checkpoints of other connections.
   const isOvertaken = header !== null && wal.generation !== null && isLater(header.generation, wal.generation);
   return isOvertaken ? `its WAL is intact only up to byte ${wal.bytes}, and the database file is newer` : null;
 }
 
-/** Throws unless the database file shows that the mark's checkpoint, or a later one, was completed. */
-function checkResult(path: string, header: Header | null, { result }: Mark, damage: string | null): void {
+/** Throws unless the database file shows that the record's checkpoint, or a later one, was completed. */
+function checkResult(path: string, header: Header | null, { result }: CheckpointRecord, damage: string | null): void {
   const walProblem = damage ?? "its WAL is missing or empty";
   if (result === undefined) {
     throw unverifiable(`release 0.9.0 or earlier did not record the end of a checkpoint, and ${walProblem}`);
