@@ -3,7 +3,7 @@
 import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
 import { type ConfigurationIds, isJoint } from "../../../core/configuration.ts";
-import { NO_BYTES, proposal } from "../../../core/entry.ts";
+import { NO_BYTES, type NodeId, proposal } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import type { OptionType } from "../../base/options/types.ts";
@@ -47,11 +47,49 @@ export function* changeMembers(
   // The reducer accepts a change only if no other is pending, so one that is valid now is not vetoed later.
   const change = { ...NO_CHANGE, changes: changes.right };
   if (isJoint(driver.node.configuration)) return failure("ChangeInProgress");
-  if (E.isLeft(changeConfiguration(driver.node.configuration, change))) return invalid("One voter must remain.");
+  const changed = changeConfiguration(driver.node.configuration, change);
+  if (E.isLeft(changed)) return invalid("One voter must remain.");
+  const { voters } = changed.right.configuration;
+  if (!haveSameIds(voters, driver.node.configuration.voters)) {
+    const running = yield* awaitMajority(driver, batch, voters);
+    if (E.isLeft(running)) return running;
+  }
   batch.phase = "submitted";
   const committed = yield* commit(driver, batch, proposeConfChange(change));
   if (E.isLeft(committed)) return committed;
   return yield* confirmChange(driver, batch);
+}
+
+/**
+ * Waits until a majority of the future `voters` has answered, because the cluster would stop without one. Nodes that are not
+ * members hear nothing, so they become learners first, unless the members alone suffice.
+ */
+function* awaitMajority(driver: Driver, batch: Batch, voters: readonly NodeId[]): Procedure<null> {
+  const { configuration, id, options } = driver.node;
+  const isMajority = (ids: readonly NodeId[]): boolean => 2 * ids.length > voters.length;
+  const strangers = voters.filter((voter) => !configuration.members.includes(voter));
+  const canDoWithout = isMajority(voters.filter((voter) => !strangers.includes(voter)));
+  const addsLearnersAt = driver.stalls.ticks + (canDoWithout ? options.electionTick : 0);
+  batch.phase = "closed";
+  let hasLearners = strangers.length === 0;
+  while (!isMajority(voters.filter((voter) => voter === id || driver.stalls.isAnswering(voter)))) {
+    if (!hasLearners && driver.stalls.ticks >= addsLearnersAt) {
+      const changes = strangers.map((stranger): Change => ({ type: "addLearnerNode", id: stranger }));
+      const committed = yield* commit(driver, batch, proposeConfChange({ ...NO_CHANGE, changes }));
+      if (E.isLeft(committed)) return committed;
+      while (isLeader(driver) && isJoint(driver.node.configuration)) yield "next turn";
+      hasLearners = true;
+    }
+    yield "next turn";
+    if (!isLeader(driver)) return failure("NotLeader");
+    const isUnchanged = haveSameIds(configuration.voters, driver.node.configuration.voters);
+    if (!isUnchanged || isJoint(driver.node.configuration)) return failure("ChangeInProgress");
+  }
+  return E.right(null);
+}
+
+function haveSameIds(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+  return a.length === b.length && a.every((id) => b.includes(id));
 }
 
 /**

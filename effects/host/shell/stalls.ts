@@ -42,6 +42,15 @@ export class Stalls {
     if (configuration.members.includes(peer)) this.#heardAt.set(peer, this.#ticks);
   }
 
+  get ticks(): number {
+    return this.#ticks;
+  }
+
+  /** Whether `peer` has answered one of a leader's last two heartbeats. */
+  isAnswering(peer: NodeId): boolean {
+    return this.#ticks - (this.#heardAt.get(peer) ?? -Infinity) <= 2 * this.#settings.raft.heartbeatTick;
+  }
+
   sent(node: Node, message: PeerMessage): void {
     if (message.type === "InstallSnapshot") this.#lastSent.set(message.to, message);
     if (message.type !== "Append") return;
