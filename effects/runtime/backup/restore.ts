@@ -7,9 +7,6 @@
 // Members restore at different times, but must agree on that index. So only the member with the lowest id takes it from
 // its clock. The others keep the backup's index, and regard that member as the only voter, so they can vote but cannot
 // lead. Once it is elected, its snapshot gives them the new index and the real configuration.
-//
-// RaftKV exposes an index only together with its epoch, and its state can be large. All its members add a fixed gap to
-// the index instead, which needs no snapshot transfer.
 import { createHash } from "node:crypto";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -29,7 +26,7 @@ import { attempt, type Problem } from "../../base/problem.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../../wire/wire_error.ts";
-import { type Backup, isRaftKvBackup } from "./backup_file.ts";
+import type { Backup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../../base/clock/clock.ts";
 import { type ClusterRecord, EARLIEST_DATE, EMPTY_RECORD, firstTermOfEpoch } from "../node/state/cluster_record.ts";
 import { FEATURE_VERSIONS } from "../node/state/cluster_versions.ts";
@@ -98,9 +95,8 @@ const INDEX_GAP = 1e9;
 const INDEXES_PER_MS = 1_000;
 
 /** The index of the snapshot with which member `id` starts. */
-async function restoredIndex(backup: Backup, { id, members }: RestoreOptions, date: number): Promise<number> {
+function restoredIndex(backup: Backup, { id, members }: RestoreOptions, date: number): number {
   const { index } = backup.snapshot;
-  if (await isRaftKvBackup(backup)) return index + INDEX_GAP;
   if (id !== firstMember(members)) return index;
   const dated = Math.floor(date - EARLIEST_DATE) * INDEXES_PER_MS;
   const isClockRight = dated > index && dated < Number.MAX_SAFE_INTEGER / 2;
@@ -126,7 +122,7 @@ async function writeMember(storage: OpenStorage, backup: Backup, options: Restor
   const identity = identify({ id, members, join: false }, found, random);
   if (E.isLeft(identity)) throw new BadInput(identity.left);
   const date = dateOf(backup.clock ?? systemClock);
-  const index = await restoredIndex(backup, options, date);
+  const index = restoredIndex(backup, options, date);
   const { lineage, snapshot, versions } = await writeSnapshot(storage, backup, members, index);
   const backupPath = SYSTEM_PATHS.get(backup.snapshot);
   // One record and one sync make this atomic: after a crash, the directory has either everything or no identity.

@@ -36,6 +36,7 @@ releaseTest(
       await world.stop(server);
     }
     const cluster = world.cluster(3);
+    const startedAt = Date.now() - 1_000;
     for (const id of IDS) {
       const flags = { file: world.path("backup"), newCluster: true, id, cluster, data: world.path(`new-${id}`) };
       assertEquals(await restoreCommand.run(flags, output), 0, output.errors.join());
@@ -43,6 +44,8 @@ releaseTest(
     const restored = await startAll(world, cluster, "new-");
     const first = await leaderOf(restored);
     for (const server of restored) assertEquals(await read(server, 101), [...values(100), "nothing"]);
+    // Only the date keeps a second restore of this backup from giving out the same indexes.
+    assertEquals(first.node.status().applied > 1_000 * (startedAt - Date.UTC(2020, 0)), true);
     await write(first, 100, 110);
     for (const server of restored) assertEquals(await read(server, 110), values(110));
   }),
