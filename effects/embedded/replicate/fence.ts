@@ -8,8 +8,8 @@
 // The fence is 2N plus the term, or N plus the term in cluster version 4. After a restore or a recovery, the term is
 // itself a date, and the fence is the term plus the greater of N and the term.
 //
-// The node's own `whileLeader` gives these clusters the bare term, because they stay below the cluster version that has
-// a built-in base.
+// From cluster version 11 on, the node has a fence of its own, and a job gets the higher one. The jobs of 0.17.0 take the
+// node's fence for the term, so their clusters skip version 10, in which it is not.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";

@@ -101,7 +101,7 @@ export class JobRunner {
     // The previous node has already given its run the time to return.
     const { returned } = this.#job.latestRun;
     if (!returned.aborted) await this.#reportIfStuck(returned, 0);
-    const lead = (leading: AbortSignal, term: number): Promise<void> => this.#lead(leading, term);
+    const lead = (leading: AbortSignal, fence: number, term: number): Promise<void> => this.#lead(leading, fence, term);
     const { signal } = this.#closed;
     while (!this.#closing.signal.aborted) {
       const result = await this.#node.runUnderLease(lead, signal);
@@ -110,7 +110,7 @@ export class JobRunner {
   }
 
   /** Runs the job once under a lease. After a failure, it lets the node pass leadership on. */
-  async #lead(leading: AbortSignal, term: number): Promise<void> {
+  async #lead(leading: AbortSignal, nodeFence: number, term: number): Promise<void> {
     // A run must see every change of the earlier ones. `whileLeader` ensures that only for earlier terms.
     if (term === this.#previous.term && this.#node.status().applied < this.#previous.last) {
       return wait(RETRY_DELAY_MS, this.#clock, leading);
@@ -118,7 +118,7 @@ export class JobRunner {
     if (term !== this.#previous.term) {
       await withAnySignal([leading, this.#closing.signal], (stop) => this.#node.earlierRunsReturned(stop));
     }
-    const fence = await fenceFor(term, this.#job.fenceBase, this.#node, this.#clock, leading);
+    const fence = Math.max(nodeFence, await fenceFor(term, this.#job.fenceBase, this.#node, this.#clock, leading));
     if (leading.aborted || this.#closing.signal.aborted) return;
     const startedAt = this.#clock.now();
     const failure = await this.#run(fence, leading);

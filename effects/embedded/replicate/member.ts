@@ -21,7 +21,7 @@ import { describeStop } from "../../runtime/node/contract/failures.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { moveAside, startUntilPlaced } from "../../runtime/node/forming/start_over.ts";
 import type { StateReader } from "../../runtime/node/peers/record_updates.ts";
-import { MIN_PEER_VERSION } from "../../runtime/node/state/cluster_versions.ts";
+import { FEATURE_VERSIONS, MIN_PEER_VERSION } from "../../runtime/node/state/cluster_versions.ts";
 import { loadMonitor, startDecodedNode } from "../../runtime/start_node.ts";
 import type { StateMachine } from "../../machine/state_machine.ts";
 import { Problem } from "../../base/problem.ts";
@@ -118,9 +118,9 @@ export async function startMember<Command, Reply, Query, Answer>(
       placeMember({ ...settings, appVersion, onWait, signal, storage, transport }, entry, isRepeated);
     const placed = await (monitor === undefined ? place() : monitor.port.whileWaiting(place));
     return await startDecodedNode({ ...settings, ...placed, acceptJoins, recorder, stateMachine }, {
-      // Nothing newer is needed, and the workers of a job must be able to share a directory with those of 0.16.0.
-      maxVersion: MIN_PEER_VERSION,
-      commands: { ...PROGRAM_COMMANDS, canReadState },
+      // A job's sole member needs nothing newer, so its workers can share their directory with those of the last release.
+      maxVersion: isTakeover && cluster.size === 1 ? MIN_PEER_VERSION : undefined,
+      commands: { ...PROGRAM_COMMANDS, canReadState, skippedVersion: FEATURE_VERSIONS.fenceBase },
       entry: { ...entry, mayWait: mayAwaitEarlierMembers(options, entry) },
       hasFixedState: kind === "job",
       isTakeover,

@@ -100,7 +100,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   /** Like `whileLeader`, but neither waits for earlier runs, nor makes a successor wait. */
   runUnderLease(
-    work: (signal: AbortSignal, fence: number) => Promise<void>,
+    work: (signal: AbortSignal, fence: number, term: number) => Promise<void>,
     signal: AbortSignal,
   ): Promise<Either<ProposalRejected, void>> {
     return this.#parts.leaderWork.runUnderLease(work, signal);

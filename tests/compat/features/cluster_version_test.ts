@@ -1,18 +1,29 @@
 // The cluster version rises once every member supports it, and a member below the minimum is refused.
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
+import {
+  FEATURE_VERSIONS,
+  MIN_PEER_VERSION,
+  SUPPORTED_VERSION,
+} from "../../../effects/runtime/node/state/cluster_versions.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { counter, service, startCounters, versionAfterLostDisk } from "./members.ts";
 import { type Member, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
 import { CURRENT, disguisedAs } from "./release.ts";
 
-landingTest("a store stays at the minimum, so that 0.16.0 can take its directory over, and others rise", async () => {
-  const store: StartMember<Member> = ({ raft }, options) => raft.replicate(options, (sum: number) => sum, 0);
+const store: StartMember<Member> = ({ raft }, options) => raft.replicate(options, (sum: number) => sum, 0);
+
+landingTest("a store skips the version in which a job of 0.17.0 would double its fence", async () => {
+  await using cluster = new MixedCluster(disguisedAs(FEATURE_VERSIONS.fenceBase), 1);
+  const [{ node }] = await cluster.start<Member>(store);
+  assertEquals(node.status().clusterVersion, FEATURE_VERSIONS.fenceBase - 1);
+});
+
+landingTest("a cluster of this release rises to its version", async () => {
   for (const start of [store, counter, service]) {
     await using cluster = new MixedCluster(CURRENT, 1);
     const members = await cluster.start<Member>(start);
-    const expected = start === store ? MIN_PEER_VERSION : SUPPORTED_VERSION;
+    const expected = SUPPORTED_VERSION;
     assertEquals(members.map(({ node }) => node.status().clusterVersion), [expected, expected, expected]);
   }
 });

@@ -552,30 +552,34 @@ landingTest("a local job does not wait for its election timeout after its log wa
   await settle(job.close());
 });
 
-releaseTest("the fence of three members falls with older directories, and rises once all are deleted", async () => {
-  const { at, clock, fences, runs, settle, shared, work } = setUp();
-  const [cluster, data] = [["a:1", "b:1", "c:1"], `${shared.dataDir}/data`];
-  const runAt = async (hours: number): Promise<number> => {
-    const network = memoryNetwork(clock, seededRandom(hours));
-    const common = { ...shared, clock: at(DATE + hours * HOUR_MS), cluster, electionMs: 300 };
-    const jobs = cluster.map((address, i) =>
-      startJob({ ...common, address, dataDir: `${data}/${i}`, transport: network.transport(address) }, work("job"))
-    );
-    const first = fences.length;
-    await runs(first + 1);
-    await settle(Promise.all(jobs.map((job) => job.close())));
-    return fences[first];
-  };
-  await runAt(0);
-  fs.cpSync(data, `${data}.copy`, { recursive: true });
-  assertLess(await runAt(1) - fences[0], HOUR_MS, "members with peers must not raise the term");
-  const highest = await runAt(2);
-  fs.rmSync(data, { recursive: true });
-  fs.renameSync(`${data}.copy`, data);
-  assertLess(await runAt(3), highest + 1);
-  fs.rmSync(data, { recursive: true });
-  assertGreater(await runAt(4), highest);
-});
+releaseTest(
+  "the fence of three members rises although they get older directories, and once all are deleted",
+  async () => {
+    const { at, clock, fences, runs, settle, shared, work } = setUp();
+    const [cluster, data] = [["a:1", "b:1", "c:1"], `${shared.dataDir}/data`];
+    const runAt = async (hours: number): Promise<number> => {
+      const network = memoryNetwork(clock, seededRandom(hours));
+      const common = { ...shared, clock: at(DATE + hours * HOUR_MS), cluster, electionMs: 300 };
+      const jobs = cluster.map((address, i) =>
+        startJob({ ...common, address, dataDir: `${data}/${i}`, transport: network.transport(address) }, work("job"))
+      );
+      const first = fences.length;
+      await runs(first + 1);
+      await settle(Promise.all(jobs.map((job) => job.close())));
+      return fences[first];
+    };
+    await runAt(0);
+    fs.cpSync(data, `${data}.copy`, { recursive: true });
+    await runAt(1);
+    const highest = await runAt(2);
+    fs.rmSync(data, { recursive: true });
+    fs.renameSync(`${data}.copy`, data);
+    const afterRollback = await runAt(3);
+    assertGreater(afterRollback, highest);
+    fs.rmSync(data, { recursive: true });
+    assertGreater(await runAt(4), afterRollback);
+  },
+);
 
 // Windows cannot delete a directory with open files.
 if (Deno.build.os !== "windows") {

@@ -8,16 +8,19 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
+import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
+import { isJoint } from "../../../../core/configuration.ts";
 import { asksForShortPromises, isLeaseRevoked } from "../../../../core/lease.ts";
 import { ABORT_GRACE_MS } from "../../../../core/leadership/claim.ts";
 import type { Work } from "../../../../core/leadership/view.ts";
 import type { Leader, Node } from "../../../../core/node.ts";
 import { withAnySignal } from "../../../base/abortable.ts";
-import { type Cancel, wait } from "../../../base/clock/clock.ts";
+import { type Cancel, dateOf, wait } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import { hasAppliedEarlierTerms } from "../state/engine.ts";
 import { BASE_VERSION } from "../state/cluster_versions.ts";
-import { datedFence, lacksFenceBase } from "../state/fences.ts";
+import { datedFence, isFenceBaseStale, lacksFenceBase } from "../state/fences.ts";
+import { memberChange } from "../state/record_codec.ts";
 import { WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
 import type { ReadRounds } from "../requests/read_rounds.ts";
@@ -65,6 +68,8 @@ export class LeaderWork {
   /** The last term in which the runs of earlier leaders were awaited. */
   #awaitedTerm = 0;
   #isClosing = false;
+  /** The date of this node's start. */
+  readonly #startedAt: number;
   #cancelTimer: Cancel | null = null;
   /** Since when tasks have waited on this leader without a lease. */
   #waitingSince: number | null = null;
@@ -76,6 +81,7 @@ export class LeaderWork {
 
   constructor(parts: LeaderWorkParts) {
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
+    this.#startedAt = dateOf(parts.clock);
     this.lapses = new LeaseLapses(this.#parts);
     parts.signal.addEventListener("abort", () => {
       this.#cancelTimer?.();
@@ -116,8 +122,7 @@ export class LeaderWork {
   /** Implements `whileLeader`. After a planned transfer, `work` starts only once the predecessor's has returned. */
   async run<A>(work: Callback<A>, signal?: AbortSignal): Promise<Either<ProposalRejected, A>> {
     while (true) {
-      const result = await this.runUnderLease(async (leading, fence) => {
-        const { term } = this.#parts.engine.node;
+      const result = await this.runUnderLease(async (leading, fence, term) => {
         if (term !== this.#awaitedTerm) await this.#parts.earlierRuns.returned(leading);
         if (leading.aborted) return O.none;
         this.#awaitedTerm = term;
@@ -157,7 +162,10 @@ export class LeaderWork {
   }
 
   /** Like `run`, for a job, which has its own grace period and waits for its predecessor itself. */
-  async runUnderLease<A>(work: Callback<A>, signal?: AbortSignal): Promise<Either<ProposalRejected, A>> {
+  async runUnderLease<A>(
+    work: (signal: AbortSignal, fence: number, term: number) => Promise<A>,
+    signal?: AbortSignal,
+  ): Promise<Either<ProposalRejected, A>> {
     const { engine, requests: { rejected }, signal: stopping } = this.#parts;
     this.#hasHadWork = true;
     while (!stopping.aborted && !signal?.aborted) {
@@ -173,7 +181,7 @@ export class LeaderWork {
         await started;
         // Work that only listens for the abort event would never end if it were given an aborted signal.
         if (task.term === null || !this.#tasks.has(task)) continue;
-        return E.right(await work(task.controller.signal, this.#fenceOf(task.term)));
+        return E.right(await work(task.controller.signal, this.#fenceOf(task.term), task.term));
       } finally {
         this.#calls--;
         this.#tasks.delete(task);
@@ -226,10 +234,19 @@ export class LeaderWork {
     const { cluster } = this.#parts.system;
     // The first record has the base of the fences.
     const hasRecord = cluster.version > BASE_VERSION && !lacksFenceBase(cluster, node.term);
-    if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord) return this.#start(task, node);
+    const isStale = node.role === "leader" && isFenceBaseStale(cluster, this.#startedAt);
+    if (isStale && mayChangeRecord(node)) this.#parts.clock.soon(() => this.#raiseFenceBase());
+    if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord && !isStale) return this.#start(task, node);
     if (task.askedIn >= node.term || !mayAcquireLease(node)) return;
     task.askedIn = node.term;
     this.#parts.readRounds.renewLease(); // The first round does not wait for a tick.
+  }
+
+  #raiseFenceBase(): void {
+    const { clock, engine, signal, system } = this.#parts;
+    if (signal.aborted || !mayChangeRecord(engine.node) || !isFenceBaseStale(system.cluster, this.#startedAt)) return;
+    const fenceBase = Math.max(this.#startedAt, dateOf(clock));
+    engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: engine.node.id }], { fenceBase }))]);
   }
 
   #start(task: Task, node: Node): void {
@@ -295,6 +312,11 @@ function renewalMs({ own: { lease } }: Leader): number {
 /** Whether the node leads `term`, and is not about to give that up. */
 function keepsLeading(node: Node, term: number): boolean {
   return node.role === "leader" && node.term === term && isFit(node) && !isLeaseRevoked(node) &&
+    O.isNone(node.own.transfer);
+}
+
+function mayChangeRecord(node: Node): boolean {
+  return node.role === "leader" && node.own.pendingConfIndex <= node.applied && !isJoint(node.configuration) &&
     O.isNone(node.own.transfer);
 }
 

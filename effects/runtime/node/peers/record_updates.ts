@@ -20,6 +20,8 @@ import type { ClusterGuard } from "./admission.ts";
 export interface StateReader {
   /** Whether this release can read the applied state. Unless the leader's can, the previous release stays admitted. */
   readonly canReadState?: () => boolean;
+  /** A cluster version in which an earlier release of this program would misbehave. */
+  readonly skippedVersion?: number;
 }
 
 interface RecordUpdatesParts extends NodeContext {
@@ -71,10 +73,10 @@ export class RecordUpdates {
     const { origin } = cluster.local.metadata.lineage;
     const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
     const maxVersion = Math.min(this.#parts.maxVersion, ...heldVersions(this.#versionHolds, clock.now()));
-    const members = cluster.seenMembers().map((member) => ({
-      ...member,
-      version: Math.min(member.version, maxVersion),
-    }));
+    const members = cluster.seenMembers().map((member) => {
+      const version = Math.min(member.version, maxVersion);
+      return { ...member, version: version === commands.skippedVersion ? version - 1 : version };
+    });
     const { appVersion } = system.cluster;
     const isUnreadable = members.every((member) => member.appVersion > appVersion) &&
       commands.canReadState?.() === false;

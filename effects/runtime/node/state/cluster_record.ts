@@ -23,7 +23,7 @@ export interface ClusterRecord {
   readonly machineVersion?: number;
   /** Set if the cluster has begun with an exact copy of its machine's `initial`. Only its first update may set this. */
   readonly hasExactInitial?: boolean;
-  /** The date of the founding or of a restore in Unix milliseconds, from which the fences of `whileLeader` count (`fences.ts`). */
+  /** A date in Unix milliseconds, from which the fences of `whileLeader` count (`fences.ts`). */
   readonly fenceBase?: number;
   /** The limits of the session table. Until a leader has recorded its own, each node uses its option `sessions`. */
   readonly sessionLimits?: TableLimits;
@@ -126,7 +126,8 @@ function optionalFieldsAfter(
   const removedUpTo = Math.max(record.removedUpTo ?? 0, ...removedEphemeral);
   const machineVersion = Math.max(record.machineVersion ?? 0, update.machineSwitch?.to ?? 0);
   const { hasExactInitial = record.hasExactInitial, sessionLimits = record.sessionLimits } = update;
-  const fenceBase = record.fenceBase ?? update.fenceBase;
+  const mayRise = supports(record.version, "risingFenceBase") && (update.fenceBase ?? 0) > (record.fenceBase ?? 0);
+  const fenceBase = mayRise ? update.fenceBase : record.fenceBase ?? update.fenceBase;
   return {
     ...machineVersion > 0 && { machineVersion },
     ...ephemeral.size > 0 && { ephemeral },

@@ -40,6 +40,8 @@ export const FEATURE_VERSIONS = {
   sqlRules: 11,
   /** The digest of a machine in SQLite covers only stored values, so that it works for every schema. */
   storedDigests: 11,
+  /** A later base of the fences replaces the recorded one. */
+  risingFenceBase: 11,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */

@@ -21,3 +21,11 @@ export function datedFence(base: number, term: number): number {
 export function lacksFenceBase({ fenceBase, version }: ClusterRecord, term: number): boolean {
   return fenceBase === undefined && supports(version, "fenceBase") && term > MAX_COUNTED_TERM;
 }
+
+/**
+ * Whether a leader must raise the base before it starts any work. If all members have got older directories, none can know
+ * which fences were used since. But they have all restarted for that, so a base from after `startedAt` exceeds those fences.
+ */
+export function isFenceBaseStale({ fenceBase = 0, version }: ClusterRecord, startedAt: number): boolean {
+  return supports(version, "risingFenceBase") && startedAt > Math.max(fenceBase, MAX_COUNTED_TERM);
+}

@@ -1,5 +1,6 @@
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertGreater } from "@std/assert";
 import * as raft from "../../../../effects/mod.ts";
+import { simulatedWorld } from "../../../embedded/replicate/world.ts";
 import { right } from "../../../support/either.ts";
 
 Deno.test("the fence of whileLeader grows from its first call on, also in a recreated cluster", async () => {
@@ -23,7 +24,7 @@ Deno.test("the fence of whileLeader grows from its first call on, also in a recr
   const disk = raft.memoryDisk();
   const founded = await clock.waitFor(firstFence(disk));
   const restarted = await clock.waitFor(firstFence(disk));
-  assertEquals(restarted, founded + 1);
+  assertGreater(restarted, founded);
   await clock.advance(1_000);
   assertGreater(await clock.waitFor(firstFence(raft.memoryDisk())), restarted);
 });
@@ -67,3 +68,22 @@ for (const hasBase of [true, false]) {
     await clock.waitFor(second.close());
   });
 }
+
+Deno.test("a job's fence grows although all members get older directories", async () => {
+  const world = simulatedWorld(3);
+  const fences: number[] = [];
+  const runOn = async (disks: readonly raft.MemoryDisk[]): Promise<void> => {
+    const jobs = await world.run(Promise.all(world.ids.map((id) => {
+      const storage = raft.fileStorage("raft", { clock: world.clock, disk: disks[id - 1] });
+      return raft.runOnLeader({ ...world.options(id), storage }, (_, fence) => void fences.push(fence));
+    })));
+    await world.clock.advance(5_000);
+    await world.run(Promise.all(jobs.map((job) => job.close())));
+  };
+  const disks = world.ids.map(() => raft.memoryDisk());
+  await runOn(disks);
+  const older = disks.map((disk) => disk.crash(raft.seededRandom(1)));
+  for (const some of [disks, disks, older]) await runOn(some);
+  assertGreater(fences.length, 3);
+  for (let i = 1; i < fences.length; i++) assertGreater(fences[i], fences[i - 1]);
+});

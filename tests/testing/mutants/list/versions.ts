@@ -15,14 +15,13 @@ export const VERSIONS: readonly Mutant[] = [
     expected: ["the cluster version waits for the last old member"],
   },
   {
-    name: "newest-version-for-every-cluster",
+    name: "job-beside-a-misread-fence",
     area: "shell",
-    description:
-      "A job's cluster rises above the minimum, so a worker of 0.16.0 can no longer take its directory over.",
+    description: "A job's cluster rises to a version in which a worker of 0.17.0 takes the node's fence for the term.",
     file: "effects/embedded/replicate/member.ts",
-    find: "maxVersion: MIN_PEER_VERSION,",
+    find: ", skippedVersion: FEATURE_VERSIONS.fenceBase",
     replace: "",
-    detector: { by: "tests", file, filter: "a store stays at the minimum" },
-    expected: ["a store stays at the minimum"],
+    detector: { by: "tests", file, filter: "a store skips the version" },
+    expected: ["a store skips the version"],
   },
 ];
