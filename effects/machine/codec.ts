@@ -47,3 +47,6 @@ export function forCommands<A>(codec: Codec<A>): Codec<A> {
 export function typeOfCodec(codec: Codec<unknown>): t.Mixed | null {
   return Reflect.get(codec, TYPE) ?? null;
 }
+
+/** The key of a flag on the codec of a machine that has no `commandCodec`. */
+export const ACCEPTS_ANY_VALUE: unique symbol = Symbol.for("raftfold.acceptsAnyValue");

@@ -2,7 +2,7 @@
 import { equalBytes } from "../../../core/bytes.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { asEither, logCodec } from "../machine_codecs.ts";
-import { type Codec, forCommands } from "../codec.ts";
+import { ACCEPTS_ANY_VALUE, type Codec, forCommands, typeOfCodec, withType } from "../codec.ts";
 import { defaultCodec, wrapCodec } from "../values/codecs.ts";
 
 const ENCODER = new TextEncoder();
@@ -16,8 +16,16 @@ const LOST_REPLY = "The reply is not plain JSON.";
 /** Like a host, the node decodes each command of the user's codec once before it proposes it. */
 export function commandCodec<Command>(given: Codec<Command> | undefined): Codec<Command> {
   if (given === undefined) {
-    return wrapCodec(logCodec<Command>("commandCodec", given), (codec) => ({ ...codec, readsWhatItWrites: true }));
+    return wrapCodec(
+      logCodec<Command>("commandCodec", given),
+      (codec) => ({ ...codec, readsWhatItWrites: true, [ACCEPTS_ANY_VALUE]: true }),
+    );
   }
+  const type = typeOfCodec(given as Codec<unknown>);
+  return type === null ? checkedCodec(given) : withType(type, checkedCodec(given));
+}
+
+function checkedCodec<Command>(given: Codec<Command>): Codec<Command> {
   if (given.mediaType !== "application/json") return logCodec("commandCodec", given);
   // JSON shares no memory with its values, so a codec such as `jsonCodec` is spared the host's copies.
   return wrapCodec(forCommands(given), (codec): Codec<Command> => ({

@@ -1,6 +1,7 @@
 // Serves a state machine's clients as a `Request` to `Response` function, for `Deno.serve`, `Bun.serve` or hono.
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import type { AccessRules } from "../http/access_policy.ts";
+import { ACCEPTS_ANY_VALUE } from "../../machine/codec.ts";
 import { Admission } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { frontEnd } from "../http/front_end.ts";
@@ -69,6 +70,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
 
   const { batches = false, clock = systemClock, codec } = options;
   const logger = watchedBy(node, options.logger ?? defaultLogger);
+  if (ACCEPTS_ANY_VALUE in codec.command) logger.log("warn", UNCHECKED_COMMANDS);
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
   const access = accessRules(options, clock, logger);
   const admission = new Admission(limits, clock);
@@ -105,6 +107,10 @@ export function clientHandler<Command, Reply, Query, Answer>(
     return response;
   };
 }
+
+const UNCHECKED_COMMANDS =
+  "The machine has no commandCodec, so any JSON from a client reaches `apply`. If that throws, " +
+  "every node stops. Give the machine `commandCodec: valueCodec(type)`.";
 
 const OPTION_TABLE: OptionTable<ClientHandlerOptions<never, never>> = {
   codec: required(CLIENT_CODEC),

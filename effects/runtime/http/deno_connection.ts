@@ -128,11 +128,17 @@ export class DenoConnection {
     };
     const onError = (error: unknown): Response => {
       this.#failIfUnexpected(error);
-      return this.#options.onError(error);
+      return asNative(this.#options.onError(error));
     };
     const serve = this.#serve;
     try {
-      const server = serve(this.#connection, signal, (request, info) => this.#answer(request, info), onError, () => {});
+      const server = serve(
+        this.#connection,
+        signal,
+        (request, info) => this.#answer(request, info).then(asNative),
+        onError,
+        () => {},
+      );
       if (isInstance(server, Promise)) server.catch(() => {}); // it has no `finished`, so the next line throws
       return server.finished.catch((error) => {
         this.#failIfUnexpected(error);
@@ -214,6 +220,14 @@ export class DenoConnection {
       if (this.#requestsInFlight === 0) this.destroy();
     }, ms);
   }
+}
+
+/** `@hono/node-server` replaces the global `Response` by a subclass of its own, which Deno's server refuses. */
+function asNative(response: Response): Response {
+  let base = Object.getPrototypeOf(response);
+  if (Object.getPrototypeOf(base) === Object.prototype) return response;
+  while (Object.getPrototypeOf(base) !== Object.prototype) base = Object.getPrototypeOf(base);
+  return new base.constructor(response.body, { headers: response.headers, status: response.status });
 }
 
 /** Over HTTP/2, Deno would send the body of a reply to `HEAD`, which is a protocol error. */

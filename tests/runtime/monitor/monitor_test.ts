@@ -82,6 +82,28 @@ describe("the monitor option", { ignore: !isGranted("net", "read", "write", "env
     assertEquals((await cluster.get(1, "/metrics", undefined, init)).status, 200);
   });
 
+  it("answers although a library has replaced Response, as @hono/node-server does", async () => {
+    await using cluster = await watchedStores(1);
+    const Native = Response;
+    class Replaced {
+      constructor(body: BodyInit | null, init: ResponseInit) {
+        const { body: stream, headers, status } = new Native(body, init);
+        Object.defineProperties(this, {
+          body: { value: stream },
+          headers: { value: headers },
+          status: { value: status },
+        });
+      }
+    }
+    Object.setPrototypeOf(Replaced.prototype, Native.prototype);
+    Object.assign(globalThis, { Response: Replaced });
+    try {
+      assertEquals(JSON.parse((await cluster.get(1, "/status")).text).id, 1);
+    } finally {
+      globalThis.Response = Native;
+    }
+  });
+
   it("applies RaftKV's access rules, and changes nothing", async () => {
     await using cluster = await watchedStores(1, { token: "secret", readToken: "reader" });
     const codes = async (path: string, init?: RequestInit): Promise<number[]> => {
