@@ -157,6 +157,8 @@ export interface MachineDeclaration {
   readonly failedAt?: number;
   /** Whether its rehearsal of `migrate` has passed. A node of 0.16.0 makes none, and omits the field. */
   readonly hasPassed?: boolean;
+  /** The names of the fields of its newest commands, until the switch. Without them, any name may be one. */
+  readonly fields?: readonly string[];
   /** Set by a leader from its final trial of `migrate` until the switch. */
   readonly trial?: FinalTrial;
   /** Set by a follower that has run such a trial. */

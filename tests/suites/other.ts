@@ -42,6 +42,7 @@ import "../examples/scheduler_test.ts";
 import "../examples/shown_output_test.ts";
 import "../frameworks/apps_test.ts";
 import "../frameworks/guide_test.ts";
+import "../host/absent_voters_test.ts";
 import "../host/callbacks_test.ts";
 import "../host/catch_up_test.ts";
 import "../host/closing_test.ts";

@@ -149,3 +149,24 @@ class ReadObserver {
     return new Proxy(value, { get });
   }
 }
+
+/** These types have no fields, or declare that any content is valid. */
+const LEAF_TAG =
+  /^(String|Number|BigInt|Boolean|Null|Undefined|Void|Literal|Keyof|Unknown|Any|AnyArray|AnyDictionary|Object)Type$/;
+
+/** The names of all fields that `root` declares at any depth. Null if a handwritten part of it may read others. */
+export function declaredNames(root: t.Mixed): readonly string[] | null {
+  const names = new Set<string>();
+  const types = new Set([root]);
+  for (const type of types) {
+    const { _tag = "", codomain, domain, props, type: inner, types: members }:
+      & Partial<TypeParts>
+      & { readonly domain?: t.Mixed & { readonly keys?: object } } = Object(type);
+    const below = [...Object.values(props ?? {}), ...members ?? [], inner ?? [], codomain ?? []].flat();
+    const isHandwritten = _tag === "RefinementType" && /^(Unknown|Any)/.test(Object(inner)._tag);
+    if (isHandwritten || (below.length === 0 && props === undefined && !LEAF_TAG.test(_tag))) return null;
+    for (const name of Object.keys(props ?? domain?.keys ?? {})) names.add(name);
+    for (const member of below) types.add(member);
+  }
+  return [...names];
+}

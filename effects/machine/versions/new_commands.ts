@@ -25,6 +25,36 @@ export function isNewCommand(command: unknown, old: Codec<unknown>, newest: Code
   return hasNewField(given, fieldsOf(old, byOld.value), fieldsOf(newest, byNewest.value), new Set());
 }
 
+/** Whether the command has a field that `codec` does not know, and whose name `isAwaited`. False for an invalid command. */
+export function hasUnknownField(
+  command: unknown,
+  codec: Codec<unknown>,
+  isAwaited: (name: string) => boolean,
+): boolean {
+  const data = orNull(() => codec.encode(command));
+  const kept = data && decoded(codec, data);
+  if (data === null || kept === null) return false;
+  const type = typeOfCodec(codec);
+  const known = type === null ? fieldsKeptIn(kept.value) : fieldsOfType(type, orNull(() => decodeValue(data)));
+  // The command itself is searched, because `encode` may strip what it does not know.
+  return hasFieldBeyond(command, known, isAwaited, new Set());
+}
+
+function hasFieldBeyond(
+  given: unknown,
+  known: KnownFields,
+  isAwaited: (name: string) => boolean,
+  visited: Set<unknown>,
+): boolean {
+  if (known === ALL_FIELDS || visited.has(given)) return false;
+  visited.add(given);
+  return [...membersOf(given)].some(([key, member]) => {
+    if (member === undefined) return false;
+    const below = known(key);
+    return below === null ? isAwaited(key) : hasFieldBeyond(member, below, isAwaited, visited);
+  });
+}
+
 /** Returns null if the codec refuses the bytes, or throws. */
 function decoded(codec: Codec<unknown>, data: Bytes): { readonly value: unknown } | null {
   const result = orNull(() => codec.decode(data));

@@ -68,6 +68,8 @@ function whyNotReady(node: MonitoredNode, { forming, id, machine, members }: Sta
       ? "the node has yet to try `migrate` on its state"
       : "`migrate` has failed on this node; `raftfold status` shows the error";
   }
+  const hasNoVersion = machine !== undefined && machine.version === 0 && machine.oldestNeeded > 0;
+  if (hasNoVersion) return "the new cluster has yet to begin the first version of its machine";
   if (forming?.waitsFor) return `the node is in the state ${forming.state}, and waits for ${forming.waitsFor}`;
   // A rollout restarts the next node once this one is ready, so this one must count towards the quorum by then.
   const isPromised = members.some((member) => member.id === id && member.promised);

@@ -12,16 +12,19 @@ import {
 import { newestOf } from "../../../../core/releases/rollout.ts";
 import type { FinalTrial, TrialResult } from "../../../../core/releases/switching.ts";
 import { reasonOf } from "../../../base/problem.ts";
+import type { Codec } from "../../../machine/codec.ts";
 import type { MachineVersions } from "../../../machine/managed.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { AnyApplier } from "../replica/apply.ts";
 import type { ClusterClock } from "../requests/cluster_clock.ts";
 import { hasAppliedEarlierTerms, leaderOf } from "../state/engine.ts";
+import { fieldNamesOf } from "./next_fields.ts";
 import { requireSameResults, type ResultsParts } from "./trial_results.ts";
 import type { TrialGuard } from "./trial_guard.ts";
 
 export interface TrialsParts extends ResultsParts {
   readonly versions: MachineVersions;
+  readonly machine: { readonly codec: { readonly command: Codec<unknown> } };
   /** Whether the machine stores its own state. */
   readonly isDurable: boolean;
   /** Whether the nodes would stop if they migrated to different states. */
@@ -51,6 +54,7 @@ export class Trials {
   readonly #parts: TrialsParts;
   readonly #guard: TrialGuard;
   readonly #ended: () => void;
+  readonly #fieldNames: readonly string[] | undefined;
   /** Settles when the latest trial has ended. Null while none runs. */
   #latest: Promise<unknown> | null = null;
   #runningKind: TrialKind | null = null;
@@ -62,6 +66,7 @@ export class Trials {
     this.#parts = parts;
     this.#guard = guard;
     this.#ended = ended;
+    this.#fieldNames = fieldNamesOf(parts.machine.codec.command);
   }
 
   get isRunning(): boolean {
@@ -95,6 +100,7 @@ export class Trials {
       hasPassed,
       hasFailed: failedAt !== undefined,
       failedAt,
+      fields: this.#isNeeded ? this.#fieldNames : undefined,
       result: this.#isNeeded ? this.#result : undefined,
     };
   }

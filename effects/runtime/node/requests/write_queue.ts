@@ -19,8 +19,9 @@ import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
 import type { Requests } from "./requests.ts";
 import { type Answer, Waiter } from "./waiter.ts";
-import type { StateMachine } from "../../../machine/state_machine.ts";
+import type { Codec, StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
+import { type NextFieldsParts, whyForNextRelease } from "../releases/next_fields.ts";
 import { WaitingProposals } from "./waiting_proposals.ts";
 import { encodeAndVerify } from "./undecodable_commands.ts";
 import { Merger, type OutcomeWaiter } from "./merger.ts";
@@ -37,6 +38,7 @@ export interface SessionRequestOptions extends RequestOptions {
 
 interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly applier: Pick<ApplyProgress, "dispute">;
+  readonly cluster: NextFieldsParts["cluster"];
   readonly releases: { whyNotReleased(command: unknown): string | null } | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
   readonly arrivals: Arrivals;
@@ -239,7 +241,8 @@ export class WriteQueue<Command, Reply> {
   #checkCommand(command: Command, bytes: number): Either<ProposeError, never> | null {
     const { applier, disk, machine, releases } = this.#parts;
     if (applier.dispute !== null) return this.#refuse("Aborted", applier.dispute);
-    const notReleased = releases?.whyNotReleased(command) ?? null;
+    const notReleased = releases?.whyNotReleased(command) ??
+      whyForNextRelease(this.#parts, machine.codec.command as Codec<unknown>, command);
     if (notReleased !== null) return this.#refuse("NotReleased", notReleased);
     // Proposals that lack space give way to a command that fits, so they do not count against it.
     const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
