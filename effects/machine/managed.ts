@@ -1,34 +1,26 @@
-// The internal part of a `StateMachine`. raftfold's own adapters have it, because they run a user's rules on a state that
+// The ability `managed` of a machine (`abilities.ts`). raftfold's own adapters have it, because they run a user's rules on a state that
 // raftfold manages. It lets a node hash that state, and switch the rules to another version.
 import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
 import type { Switch } from "../../core/releases/rollout.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
 import type { Codec } from "./codec.ts";
 import type { SystemRecord } from "./system_record.ts";
-import { missingVersion } from "./versions/chain.ts";
 
 /**
- * A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`.
- *
- * @internal
- */
-export const MANAGED: unique symbol = Symbol.for("raftfold.managed");
-
-/**
- * The key of a flag on a `Durability`. If such a state is missing or too old for the log, the node gets one from its peers.
- *
- * @internal
- */
-export const IS_REPLACEABLE: unique symbol = Symbol.for("raftfold.isReplaceable");
-
-/**
- * A node calls `whyUnusable` first, then `begin`, and `attach` before it applies any entry.
+ * A node calls `adopt` first, then `whyUnusable`, `begin`, and `attach` before it applies any entry.
  *
  * @internal
  */
 export interface ManagedMachine {
-  /** `wrapper` is the object that the node has got, in which a program may have added or replaced methods. */
-  whyUnusable(wrapper: object): string | null;
+  /**
+   * Adapts to the object that the node has got. The manual lets a program spread a machine into it, and add or replace
+   * methods, so only a comparison of the two shows what the machine may still rely on.
+   */
+  adopt(wrapper: object): void;
+  /** Why no node can start with this machine, or null. */
+  whyUnusable(): string | null;
+  /** The most commands that the next batch may have. */
+  readonly maxBatchCommands: number;
   /**
    * Says where the log stands: at a start, before a snapshot is restored, and at the entry that founds a cluster. A machine
    * in memory drops its state. Throws if the program lacks the version.
@@ -50,8 +42,6 @@ export interface ManagedMachine {
   wantsComparison?(): boolean;
   /** Whether another program has written to the state since the last call. */
   wasEdited?(): boolean;
-  /** Whether a query gets the present log time, instead of that of the last entry. */
-  readonly queriesAtPresent?: boolean;
   /** Null if the state has no marks, except for those of a `digest`. */
   readonly marking: Marking | null;
   /** Null for a machine without a version. */
@@ -164,28 +154,4 @@ export interface ManagingNode {
   /** Logs a sentence about a mistake in the program, as an error. */
   report(problem: string): void;
   warn(message: string): void;
-}
-
-/** A user's `Proxy` may throw on an unknown key, or return anything for it. Neither must stop the node. */
-export function managedOf(machine: object): ManagedMachine | null {
-  try {
-    const managed = Reflect.get(machine, MANAGED);
-    return typeof managed === "object" && typeof managed?.begin === "function" ? managed : null;
-  } catch {
-    return null;
-  }
-}
-
-/** Calls `begin`. A handwritten machine needs no call, but cannot continue the data of a version. */
-export function beginAt(machine: object, origin: Origin): void {
-  const { machineVersion = 0 } = origin;
-  if (machineVersion > 0) versionsFor(machine, machineVersion);
-  managedOf(machine)?.begin(origin);
-}
-
-/** Returns the versions of a machine whose data needs `version`. Throws if it is a machine without versions. */
-export function versionsFor(machine: object, version: number): MachineVersions {
-  const versions = managedOf(machine)?.versions ?? null;
-  if (versions === null) throw missingVersion(version, [0]);
-  return versions;
 }

@@ -1,8 +1,9 @@
 // The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
 import type { Bytes } from "../../core/entry.ts";
+import type { ABILITIES } from "../base/abilities.ts";
 import { Problem, recognizeAcrossCopies } from "../base/problem.ts";
+import type { MachineAbilities } from "./abilities.ts";
 import type { Codec } from "./codec.ts";
-import type { MANAGED, ManagedMachine } from "./managed.ts";
 import type { SystemRecord } from "./system_record.ts";
 
 export type { Codec, SystemRecord };
@@ -120,7 +121,7 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
   /**
    * Returns a short hash of the state, which replicas compare at the same log index. A replica that differs from a
    * majority is rebuilt from a peer. Equal states must have equal digests. Like `snapshot`, it must capture the state
-   * before its first `await`. Default: sampled replies are compared, and a difference is only reported.
+   * before its first `await`. Default: replies are compared, and a difference is only reported.
    */
   digest?(): string | Promise<string>;
   /**
@@ -128,7 +129,7 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
    *
    * @internal
    */
-  readonly [MANAGED]?: ManagedMachine;
+  readonly [ABILITIES]?: MachineAbilities;
 }
 
 /**

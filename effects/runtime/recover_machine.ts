@@ -1,7 +1,7 @@
 // Restores the state machine at a start.
 import * as O from "fp-ts/lib/Option.js";
 import { reasonOf } from "../base/problem.ts";
-import { beginAt, IS_REPLACEABLE } from "../machine/managed.ts";
+import { beginAt, stateAbilities } from "../machine/abilities.ts";
 import type { Durability, StateMachine } from "../machine/state_machine.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
 import { REPLACE_NODE_ADVICE, StartFailure, withCause } from "./node/contract/failures.ts";
@@ -52,7 +52,7 @@ export function repairOptions(durability: Durability | undefined): RepairOptions
   return {
     applied: durability?.index ?? 0,
     isStateLost: durability?.wasCorrupt ?? false,
-    isStateReplaceable: durability !== undefined && IS_REPLACEABLE in durability,
+    isStateReplaceable: stateAbilities(durability).isReplaceable,
     hasPeers: (found) =>
       [...loadMetadata({ ...found, hardState: O.none }).peers.keys()].some((id) =>
         id !== O.toNullable(found.identity)?.id

@@ -12,7 +12,7 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
 import { defaultLogger } from "../base/logging/writers.ts";
-import { managedOf } from "../machine/managed.ts";
+import { managedOf, stateAbilities } from "../machine/abilities.ts";
 import { hardStateAfterTrail } from "./node/replica/stored_trail.ts";
 import { readChoice } from "../machine/marks/keep_state.ts";
 import { RollbackTooLate } from "../machine/versions/chain.ts";
@@ -49,7 +49,6 @@ import {
 import type { Durability } from "../machine/state_machine.ts";
 import { firstSessionLimitsIn } from "./node/state/switch_entries.ts";
 import { SystemState } from "./node/state/system_state.ts";
-import { notifyStart } from "./node/contract/start_phase.ts";
 import { recoverMachine, repairOptions } from "./recover_machine.ts";
 import { decodeNodeOptions, START_NODE_OPTIONS } from "./node/contract/option_table.ts";
 
@@ -136,6 +135,7 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const filled = completeSettings({ ...monitored, appVersion, logger, ...containObservers(monitored, logger) });
   const complete = { ...filled, maxBacklogBytes: internal.maxBacklogBytes ?? filled.maxBacklogBytes };
   const options = checkedOptions(complete);
+  adoptMachine(complete.stateMachine);
   warnOfWildcards(complete);
   const running = await openAndRun(complete, options, internal);
   if (settings.stateMachine.durability === undefined && !internal.hasFixedState) {
@@ -185,9 +185,14 @@ function checkedOptions<Command, Reply, Query, Answer>(
     E.flatMap(() => pipe(reducerOptions(settings), E.mapLeft(({ message }) => message))),
   );
   if (E.isLeft(options)) throw new StartFailure({ type: "Settings", message: options.left });
-  const unusable = managedOf(settings.stateMachine)?.whyUnusable(settings.stateMachine) ?? null;
-  if (unusable !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${unusable}` });
   return options.right;
+}
+
+function adoptMachine(machine: object): void {
+  const managed = managedOf(machine);
+  managed?.adopt(machine);
+  const unusable = managed?.whyUnusable() ?? null;
+  if (unusable !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${unusable}` });
 }
 
 /** Opens the storage, and starts the node on it. After a failure, the storage and the machine's files are closed again. */
@@ -227,7 +232,7 @@ async function recover<Command, Reply, Query, Answer>(
 ): Promise<readonly [RecoveredNode<Command, Reply, Query, Answer>, Outbox]> {
   const { clock, id, logger, memoryBytes, stateMachine } = settings;
   const { durability } = stateMachine;
-  notifyStart(durability, "begun");
+  stateAbilities(durability).onStart("begun");
   for (const notice of [...durability?.notices ?? [], ...storage.found.notices]) logger.log("warn", notice);
   if (memoryBytes < Infinity) {
     logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
@@ -387,7 +392,7 @@ async function run<Command, Reply, Query, Answer>(
     await recorder?.close();
     throw new StartFailure({ type: "Transport", message: opened.left.message });
   }
-  notifyStart(settings.stateMachine.durability, "succeeded");
+  stateAbilities(settings.stateMachine.durability).onStart("succeeded");
   running.run(opened.right, outbox);
   return running;
 }

@@ -1,11 +1,12 @@
 // Detects that an open file was deleted, moved or replaced. Writes to such a file still succeed, but the next start
 // would not find them, so a node that kept running would acknowledge writes that are already lost.
 //
-// A file, a storage or a database on the real file system reports this through the optional method `[IS_UNLINKED]`.
+// A file on the real file system reports this through the optional method `[IS_UNLINKED]`.
 import fs from "node:fs";
 import { resolve } from "node:path";
+import { orNull } from "../or_null.ts";
 
-/** The key of the method. A symbol cannot collide with a field of a user's disk or storage. */
+/** The key of the method. A symbol cannot collide with a field of a user's disk. */
 export const IS_UNLINKED: unique symbol = Symbol("raftfold.isUnlinked");
 
 interface WithUnlinked {
@@ -13,7 +14,7 @@ interface WithUnlinked {
 }
 
 /**
- * Whether the next start is known not to find this file, this storage's log or this database. An exception proves nothing:
+ * Whether the next start is known not to find this file. An exception proves nothing:
  * a program's wrapper of a file may be unable to forward a method whose key is a symbol.
  */
 export function isUnlinked(opened: object & WithUnlinked): boolean {
@@ -57,5 +58,6 @@ export function watchPath(path: string): () => boolean {
     // Some file systems renumber inodes, but that changes no time of creation.
     return named === undefined || (!isSameInode(own, named) && own.birthtimeNs !== named.birthtimeNs);
   }
-  return () => names.every(isGoneFrom);
+  // An error, such as a lack of permission, proves nothing.
+  return () => orNull(() => names.every(isGoneFrom)) ?? false;
 }

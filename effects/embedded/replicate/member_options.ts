@@ -10,8 +10,8 @@ import { COMMON_OPTIONS, decodeNodeOptions } from "../../runtime/node/contract/o
 import type { NodeSettings } from "../../runtime/node/contract/settings.ts";
 import { isInstance } from "../../base/realm.ts";
 import { mayWait } from "../../runtime/start_node.ts";
+import { directoryAbilities } from "../../runtime/storage/abilities.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
-import { isResettable } from "../../runtime/storage/set_aside.ts";
 import type { Address, Storage } from "../../runtime/storage/storage.ts";
 import type { TcpTransportOptions } from "../../runtime/transport/tcp/tcp_transport.ts";
 import { TLS_FILES } from "../../runtime/transport/tls/credentials.ts";
@@ -198,7 +198,8 @@ export function entryOf(
   if (isEphemeral && (id !== undefined || join || !acceptJoins)) {
     throw invalidSetting("ephemeralMember needs a cluster that assigns the ids. Leave out id, join and acceptJoins.");
   }
-  if (isEphemeral && !isResettable(storage)) {
+  const canStartOver = directoryAbilities(storage).setAside !== null;
+  if (isEphemeral && !canStartOver) {
     throw invalidSetting(
       "ephemeralMember must be able to move its data aside. Use dataDir, fileStorage or memoryStorage.",
     );
@@ -212,7 +213,7 @@ export function entryOf(
     isEphemeral,
     isProgram: true,
     mayWait: mayWait(options),
-    startsOver: isResettable(storage) ? "Always" : "Never",
+    startsOver: canStartOver ? "Always" : "Never",
   };
 }
 

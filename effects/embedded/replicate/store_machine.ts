@@ -9,12 +9,13 @@
 // `store_commands.ts` defines the commands. A snapshot is the table of `serialize` in `frozen_json.ts`, whose row 0
 // holds the state, and from cluster version 4 also the revision and the idempotency keys.
 import { createHash } from "node:crypto";
+import { ABILITIES } from "../../base/abilities.ts";
 import { parseJson } from "../../base/parse_json.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
+import { type MachineAbilities, PLAIN_MACHINE } from "../../machine/abilities.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Batch, StateMachine } from "../../machine/state_machine.ts";
-import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
 import { FrozenJson, serialize } from "./frozen_json.ts";
 import { reducerError, type StoreError } from "./store_error.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
@@ -87,7 +88,7 @@ interface Staged {
 
 export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null, void> {
   readonly codec: StateMachine<StoreCommand, StoreReply>["codec"] = { command: COMMAND_CODEC, reply: REPLY_CODEC };
-  readonly [HAS_FIXED_RULES]: true = true;
+  readonly [ABILITIES]: MachineAbilities = { ...PLAIN_MACHINE, hasFixedRules: true };
   readonly json: FrozenJson = new FrozenJson();
   /** The number of applied commits. */
   revision = 0;

@@ -5,8 +5,9 @@
 // them and the leadership on (`core/leadership/claim.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { ABILITIES } from "../../base/abilities.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
-import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
+import { type MachineAbilities, PLAIN_MACHINE } from "../../machine/abilities.ts";
 import { TIE_BREAKER_APP_VERSION } from "../../runtime/node/state/cluster_versions.ts";
 import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
@@ -46,7 +47,7 @@ const NEEDS_REDUCER = "The log holds actions of raftfold 0.2.0, which a tie-brea
 
 /** Behaves as the state machine of `runOnLeader` or of `replicate`, whichever has written the data that arrives. */
 class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void> {
-  readonly [HAS_FIXED_RULES] = true;
+  readonly [ABILITIES]: MachineAbilities = { ...PLAIN_MACHINE, hasFixedRules: true };
   readonly codec: StateMachine<Command, StoreReply>["codec"];
   readonly #job = new FenceMachine();
   readonly #store: StoreMachine;

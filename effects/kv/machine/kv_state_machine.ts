@@ -1,14 +1,11 @@
 // RaftKV as a replicated state machine. `executor.ts` does the work, as generators that may pause. This file runs all
 // of them through one scheduler, so that a query never sees half of a batch.
+import { ABILITIES } from "../../base/abilities.ts";
 import { systemClock } from "../../base/clock/clock.ts";
+import { type StateAbilities, stateAbilities } from "../../machine/abilities.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
-import { IS_UNLINKED, isUnlinked } from "../../base/disk/unlinked.ts";
-import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
-import { BORROWED_BYTES, borrowedBytes, OBSTACLE, obstacleOf } from "../../runtime/node/contract/obstacle.ts";
-import { notifyStart, ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import type { StateMachine, WatchHooks } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
-import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
 import { Scheduler, type Steps } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";
 import type { KvCommand, KvReply } from "./command.ts";
@@ -32,16 +29,6 @@ export function hasStoredKey(store: KvStore): boolean {
 
 type Durability = NonNullable<KvStore["durability"]>;
 
-/** Passes the node's internal hooks on to the store. */
-function hooksOf(durability: Durability): object {
-  return {
-    [IS_UNLINKED]: () => isUnlinked(durability),
-    [OBSTACLE]: () => obstacleOf(durability),
-    [BORROWED_BYTES]: () => borrowedBytes(durability),
-    [ON_START]: (phase: StartPhase) => notifyStart(durability, phase),
-  };
-}
-
 /** Creates the RaftKV state machine. It needs exclusive use of `store`. */
 export function kvStateMachine(
   store: KvStore,
@@ -52,12 +39,16 @@ export function kvStateMachine(
   const executor = new KvExecutor(store, space);
   const scheduler = new Scheduler(clock);
   const reads = new ReadThrottle(clock);
-  // The fields with a symbol as their key are internal hooks of the node. The public type does not list them, so an
-  // object literal of that type can only get them by a spread.
-  const hooks = { [DISK_USE]: diskUseOf, [HAS_FIXED_RULES]: true };
 
   return {
-    ...hooks,
+    [ABILITIES]: {
+      of: "machine",
+      managed: null,
+      hasFixedRules: true,
+      hasOwnDigest: true,
+      queriesAtPresent: false,
+      diskUseOf,
+    },
     codec: { command: kvCommandCodec, reply: kvReplyCodec },
     merging: kvMerging,
     mayGrow,
@@ -87,7 +78,12 @@ export function kvStateMachine(
 
 /** The store's durability, changed so that a sync or a discard of the state never begins in the middle of a batch. */
 function scheduledDurability(durability: Durability, scheduler: Scheduler, executor: KvExecutor): Durability {
-  const discard = discardOf(durability);
+  const ofStore = stateAbilities(durability);
+  const { discard } = ofStore;
+  const abilities: StateAbilities = {
+    ...ofStore,
+    discard: discard && (async () => await scheduler.run(executor.replaceState(discard))),
+  };
   return {
     index: durability.index,
     records: durability.records,
@@ -99,8 +95,7 @@ function scheduledDurability(durability: Durability, scheduler: Scheduler, execu
       const { result } = await scheduler.run(betweenBatches(() => durability.sync()));
       return result;
     },
-    ...hooksOf(durability),
-    ...discard && { [DISCARD_STATE]: async () => await scheduler.run(executor.replaceState(discard)) },
+    ...{ [ABILITIES]: abilities }, // The public type has no such field.
   };
 }
 

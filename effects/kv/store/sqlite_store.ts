@@ -13,13 +13,11 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { ABILITIES } from "../../base/abilities.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import type { Obstacle, StateAbilities } from "../../machine/abilities.ts";
 import { type Durability, type Restored, StateCorruption, type SystemRecord } from "../../machine/state_machine.ts";
-import { IS_UNLINKED } from "../../base/disk/unlinked.ts";
 import { NO_SPACE } from "../../base/input/no_space.ts";
-import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
-import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
-import { ON_START, type StartPhase } from "../../runtime/node/contract/start_phase.ts";
 import { SnapshotEncoder } from "./snapshot_format.ts";
 import { type Random, systemRandom } from "../../base/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
@@ -146,7 +144,7 @@ class OpenSqliteStore implements SqliteStore {
       durable: () => this.#status.durable,
       sync: () => this.#sync(),
       size: () => this.#status.fileBytes,
-      ...this.#hooks(),
+      ...{ [ABILITIES]: this.#abilities() }, // The public type has no such field.
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,
@@ -158,15 +156,16 @@ class OpenSqliteStore implements SqliteStore {
     this.#retryBlockedCheckpoint();
   }
 
-  /** The node's internal hooks, which the public type `Durability` does not list. */
-  #hooks(): object {
+  #abilities(): StateAbilities {
     return {
-      [DISCARD_STATE]: () => this.#discard(),
-      [IS_UNLINKED]: () => this.#reader.isUnlinked,
-      [OBSTACLE]: () => this.#obstacle(),
-      [BORROWED_BYTES]: () => this.#borrowedBytes(),
+      of: "state",
+      isReplaceable: false,
+      isUnlinked: () => this.#reader.isUnlinked,
+      obstacle: () => this.#obstacle(),
+      borrowedBytes: () => this.#borrowedBytes(),
       // The store's next operation reports a failure.
-      [ON_START]: (phase: StartPhase) => void this.#worker.call({ type: "Start", phase }).catch(() => {}),
+      onStart: (phase) => void this.#worker.call({ type: "Start", phase }).catch(() => {}),
+      discard: () => this.#discard(),
     };
   }
 

@@ -23,7 +23,7 @@ const DUE_WITHOUT_APPLY = "`due` cannot expire anything beside stateMachineOf, b
 export class Adapter implements ManagedMachine {
   /** They need no `this`, so that a program can spread them. */
   readonly methods: AdapterMethods = {
-    endsBatch: () => this.#batches.isFull(),
+    endsBatch: () => !this.#batches.mayShare,
     apply: (batch) => this.#apply(batch),
     query: (query, at) => this.#query(query, at?.time ?? 0),
     snapshot: () => this.#staged.snapshot(),
@@ -41,6 +41,7 @@ export class Adapter implements ManagedMachine {
   readonly #batches = new Batches();
   /** The index of the last command, or -1. */
   #applied = -1;
+  #hasUselessDue = false;
 
   constructor(machine: AnyMachine, options: AdapterOptions, twin: Marking["twin"]) {
     const chain = chainOf(machine);
@@ -62,13 +63,21 @@ export class Adapter implements ManagedMachine {
     return this.#newestQuery !== undefined;
   }
 
-  whyUnusable(wrapper: Partial<StateMachine<never, unknown>>): string | null {
+  get maxBatchCommands(): number {
+    return this.#batches.limit;
+  }
+
+  adopt(wrapper: Partial<StateMachine<never, unknown>>): void {
     const { apply, restore, snapshot } = this.methods;
-    if (wrapper.due !== undefined && wrapper.apply === apply) return DUE_WITHOUT_APPLY;
+    this.#hasUselessDue = wrapper.due !== undefined && wrapper.apply === apply;
     this.#batches.mayShare = wrapper.apply === apply && wrapper.toWatchers === undefined;
     this.#staged.hasDigest = wrapper.digest !== undefined;
     // The manual lets a program replace these, for example to leave out a cache. Only its `digest` knows the state then.
     if (wrapper.snapshot !== snapshot || wrapper.restore !== restore) this.marking = null;
+  }
+
+  whyUnusable(): string | null {
+    if (this.#hasUselessDue) return DUE_WITHOUT_APPLY;
     return this.#applied < 0 ? null : alreadyUsed(this.#applied);
   }
 

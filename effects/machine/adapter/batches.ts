@@ -10,13 +10,8 @@ type Slice = Pick<TimeSlice, "isOver" | "pause">;
 export class Batches {
   /** False if a wrapper may rely on getting one command at a time. */
   mayShare = false;
-  #limit = 1;
-  #count = 0;
-
-  /** Call for each command that joins the next batch. */
-  isFull(): boolean {
-    return ++this.#count >= this.#limit;
-  }
+  /** The most commands that the next batch may have. */
+  limit = 1;
 
   /** `applyAt` gets the position of each command. Without a `slice`, the batch never pauses. */
   apply<Reply>(
@@ -24,8 +19,7 @@ export class Batches {
     applyAt: (position: number) => Reply,
     slice: Slice | undefined,
   ): readonly Reply[] | Promise<readonly Reply[]> {
-    this.#count = 0;
-    if (this.mayShare) this.#limit = Math.min(MAX_COMMANDS, 2 * this.#limit);
+    if (this.mayShare) this.limit = Math.min(MAX_COMMANDS, 2 * this.limit);
     const replies: Reply[] = [];
     const resume = (): readonly Reply[] | Promise<readonly Reply[]> => {
       while (true) {
@@ -36,7 +30,7 @@ export class Batches {
         }
         if (replies.length === indexes.length) return replies;
         if (slice?.isOver) {
-          this.#limit = 1;
+          this.limit = 1;
           return slice.pause().then(resume);
         }
       }

@@ -1,10 +1,11 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
+import { ABILITIES } from "../../base/abilities.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
+import { PLAIN_MACHINE } from "../abilities.ts";
 import { logCodec } from "../machine_codecs.ts";
 import { requireMachine } from "../machine_option.ts";
 import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
-import { MANAGED } from "../managed.ts";
 import type { Codec, StateMachine } from "../state_machine.ts";
 import type { AnyMachine, Defining } from "../versions/chain.ts";
 import { Adapter, type AdapterMethods, type AdapterOptions } from "./adapter.ts";
@@ -58,7 +59,7 @@ export function stateMachineOf<
   const adapter = new Adapter(machine as AnyMachine, given, () => stateMachineOf(machine, options));
   const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined;
   return {
-    [MANAGED]: adapter,
+    [ABILITIES]: { ...PLAIN_MACHINE, managed: adapter },
     codec: {
       command: commandCodec(givenCodec),
       reply: replyCodec<Reply>(),

@@ -1,11 +1,13 @@
 // Runs a definition as the `StateMachine` of a node.
 import type { Either } from "fp-ts/lib/Either.js";
 import { E } from "../../../core/fp_ts.ts";
+import { ABILITIES } from "../../base/abilities.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { PATH, required, SIGNAL } from "../../base/options/types.ts";
 import { reasonOf } from "../../base/reason.ts";
+import { PLAIN_MACHINE } from "../abilities.ts";
 import { isFailedCommand } from "../failed_command.ts";
-import { MANAGED, type ManagedMachine } from "../managed.ts";
+import type { ManagedMachine } from "../managed.ts";
 import type { StateMachine } from "../state_machine.ts";
 import { copyData } from "../values/copy.ts";
 import { chainOf } from "./chain.ts";
@@ -78,7 +80,12 @@ export function sqliteMachineOf(
   const replica = new SqlReplica(chain, () => directory === IN_MEMORY ? new MemoryStore() : new FileStore(directory));
   const { store } = replica;
   return {
-    [MANAGED]: managedOf(replica, chain),
+    [ABILITIES]: {
+      ...PLAIN_MACHINE,
+      managed: managedOf(replica, chain),
+      hasOwnDigest: true,
+      queriesAtPresent: true,
+    },
     codec: definition.codec,
     durability: store.durability,
     apply: (batch) => replica.apply(batch),
@@ -98,6 +105,8 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
   const { store } = replica;
   let isUsed = false;
   return {
+    adopt: () => {},
+    maxBatchCommands: Infinity,
     whyUnusable: () =>
       isUsed ? "This database belongs to another start. Call sqliteMachineOf for each start of each node." : null,
     // The database has its own version, which changes in the same transaction as the cluster record.
@@ -117,7 +126,6 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
     effectOf: (position) => replica.effects[position],
     wantsComparison: () => store.wantsComparison(),
     wasEdited: () => store.wasEdited(),
-    queriesAtPresent: true,
     marking: null,
     versions: replica,
   };

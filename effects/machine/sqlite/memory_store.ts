@@ -30,7 +30,7 @@ export class MemoryStore implements Store {
   applied(): void {}
 
   /** No command can free a disk that holds only the log. */
-  rehearse(): null {
+  dryRun(): null {
     return null;
   }
 

@@ -131,7 +131,7 @@ export class SqlReplica implements MachineVersions {
     if (this.inForce === 0) return true;
     const { connection } = this.store;
     const version = this.#chain.get(this.inForce);
-    return this.store.rehearse(({ index, time }) => {
+    return this.store.dryRun(({ index, time }) => {
       const decoded = version.codec.decode(version.codec.encode(command));
       if (E.isLeft(decoded)) return true;
       const before = usedPages(connection);

@@ -29,7 +29,7 @@ export interface Store {
   write<A>(steps: Iterator<void, A>): A | Promise<A>;
   applied(position: Position, records: () => readonly SystemRecord[]): void;
   /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if the disk has no room for them. */
-  rehearse<A>(work: (position: Position) => A): A | null;
+  dryRun<A>(work: (position: Position) => A): A | null;
   migrate(migration: Migration): Promise<void>;
   /** `snapshot` and `digest` capture the state before their first `await`. */
   snapshot(): AsyncIterable<Bytes>;

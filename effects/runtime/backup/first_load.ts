@@ -13,7 +13,8 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 import type { Logger } from "../../base/logging/logger.ts";
-import { discardOf, diskOf } from "../node/contract/disk_reserve.ts";
+import { stateAbilities } from "../../machine/abilities.ts";
+import { diskOf } from "../node/contract/disk_reserve.ts";
 import { type LoadParts, type LoadResult, loadSnapshot, storedBytes } from "../node/replica/load_snapshot.ts";
 import { loadMetadata } from "../node/state/metadata.ts";
 import { mayRead, mayWrite } from "../../base/platform/permissions.ts";
@@ -80,7 +81,9 @@ async function loadRestored<Command, Reply, Query, Answer>(
   const mayFit = missingRoom(diskOf(storage, size), size, 0, true) <= 0;
   const firstAttempt = mayFit ? await loadSnapshot(parts, snapshot) : null;
   // A user's state machine may rely on never being called again after it has thrown.
-  if (firstAttempt !== null && (firstAttempt.type !== "NoRoom" || discardOf(machine.durability) === undefined)) {
+  if (
+    firstAttempt !== null && (firstAttempt.type !== "NoRoom" || stateAbilities(machine.durability).discard === null)
+  ) {
     return firstAttempt;
   }
 

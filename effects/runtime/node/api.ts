@@ -51,7 +51,39 @@ import type { NodeForming } from "./forming/node_forming.ts";
 import { statusOf } from "./status.ts";
 import { watch } from "./requests/watch.ts";
 
-export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Command, Reply, Query, Answer> {
+/** What a node offers the other layers of this package, besides `RaftNode`. */
+export interface NodeInternals {
+  /** Read by `doctor` and the status page. */
+  readonly journal: Journal;
+  /** Whether `status().lead` is set, without building the status. */
+  readonly hasLeader: boolean;
+  /** Why this node's state is known to be wrong, or null. */
+  readonly stateDefect: string | null;
+  /** For the entry points that close or restart their node. */
+  readonly forming: Pick<NodeForming, "delayMs" | "isFounding" | "outage" | "restarts" | "whyLeaderless">;
+  /** Declares that this process has a job, and returns the record of its runs. */
+  recordJob(): JobRecord;
+  /** Resolves once the previous leader's run of the job has returned. */
+  earlierRunsReturned(signal: AbortSignal): Promise<void>;
+  /** Aborts when the leadership under which work last started ends. */
+  tenure(): AbortSignal;
+  /** Creates the pauses between the blocking steps of a job. */
+  newRespite(): Respite;
+  /** Reports the end of a write that may have taken several entries. */
+  writeEnded(beganAt: number): void;
+  /** Reports a job's progress, and resolves when any resulting transfer has ended. */
+  notifyLeadership(event: LeadershipEvent): Promise<unknown>;
+  /**
+   * Resolves when the entries that are known to be committed have been applied. It runs the turns itself, because a
+   * simulated clock may not advance until the start has been awaited.
+   */
+  replayed(): Promise<void>;
+  /** `close` for a program's member. */
+  closeAfter(work: PendingWork): Promise<void>;
+}
+
+export class NodeHandle<Command, Reply, Query, Answer>
+  implements RaftNode<Command, Reply, Query, Answer>, NodeInternals {
   readonly id: NodeId;
   readonly stopped: Promise<StopReason>;
   readonly #node: RunningNode<Command, Reply, Query, Answer>;
@@ -66,34 +98,28 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     this.#parts = node.components;
   }
 
-  /** Read by `doctor` and the status page. It is not part of `RaftNode`. */
   get journal(): Journal {
     return this.#parts.context.journal;
   }
 
-  /** Whether `status().lead` is set, without building the status. It is not part of `RaftNode`. */
   get hasLeader(): boolean {
     return O.isSome(leaderOf(this.#node.node));
   }
 
-  /** Why this node's state is known to be wrong, or null. It is not part of `RaftNode`. */
   get stateDefect(): string | null {
     const { corruption, dispute } = this.#parts.applier;
     return dispute ?? corruption;
   }
 
-  /** For the entry points that close or restart their node. It is not part of `RaftNode`. */
   get forming(): Pick<NodeForming, "delayMs" | "isFounding" | "outage" | "restarts" | "whyLeaderless"> {
     return this.#parts.forming;
   }
 
-  /** Declares that this process has a job, and returns the record of its runs. It is not part of `RaftNode`. */
   recordJob(): JobRecord {
     this.#parts.job.enable();
     return this.#parts.job;
   }
 
-  /** Resolves once the previous leader's run of the job has returned. It is not part of `RaftNode`. */
   earlierRunsReturned(signal: AbortSignal): Promise<void> {
     return this.#parts.earlierRuns.returned(signal);
   }
@@ -106,31 +132,23 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#parts.leaderWork.runUnderLease(work, signal);
   }
 
-  /** Aborts when the leadership under which work last started ends. It is not part of `RaftNode`. */
   tenure(): AbortSignal {
     return this.#parts.leaderWork.tenure;
   }
 
-  /** Creates the pauses between the blocking steps of a job. It is not part of `RaftNode`. */
   newRespite(): Respite {
     const { context, forming, pauses } = this.#parts;
     return new Respite({ ...context, forming, pauses });
   }
 
-  /** Reports the end of a write that may have taken several entries. It is not part of `RaftNode`. */
   writeEnded(beganAt: number): void {
     this.#parts.selfWatch.writeEnded(beganAt);
   }
 
-  /** Reports a job's progress, and resolves when any resulting transfer has ended. It is not part of `RaftNode`. */
   notifyLeadership(event: LeadershipEvent): Promise<unknown> {
     return this.#parts.leadership.notify(event);
   }
 
-  /**
-   * Resolves when the entries that are known to be committed have been applied. It is not part of `RaftNode`. It runs the
-   * turns itself, because a simulated clock may not advance until the start has been awaited.
-   */
   async replayed(): Promise<void> {
     const { applier, context: { clock, signal } } = this.#parts;
     const { commit } = this.#node.node;
@@ -153,10 +171,10 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   read(query: Query, given: ReadOptions = NO_OPTIONS): Promise<Either<ReadError, Answer>> {
-    const { applier, managed, reads, releases, requests, time } = this.#parts;
+    const { applier, context: { abilities }, reads, releases, requests, time } = this.#parts;
     const { stateMachine } = this.#node.settings;
     const ask = (): Answer | Promise<Answer> =>
-      stateMachine.query(query, { time: managed?.queriesAtPresent ? time.best() : applier.time });
+      stateMachine.query(query, { time: abilities.machine.queriesAtPresent ? time.best() : applier.time });
     try {
       const options = requestOptions(given);
       if (options.consistency === "stale" && applier.dispute === null) {
@@ -297,7 +315,6 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     await this.stopped;
   }
 
-  /** `close` for a program's member. It is not part of `RaftNode`. */
   closeAfter(work: PendingWork): Promise<void> {
     return closeGracefully(this.#node, work);
   }

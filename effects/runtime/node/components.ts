@@ -23,7 +23,7 @@ import { NodeForming } from "./forming/node_forming.ts";
 import type { CommandReader } from "./forming/node_view.ts";
 import { Arrivals, type LocalArrival } from "../session/arrivals.ts";
 import { DiskWatch } from "./replica/disk_space.ts";
-import type { Engine, NodeContext } from "./state/engine.ts";
+import { abilitiesOf, type Engine, type NodeContext } from "./state/engine.ts";
 import { Events } from "./state/events.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
@@ -62,7 +62,7 @@ import { Stamping } from "./requests/stamping.ts";
 import { ExpiryBarrier } from "./requests/expiry_barrier.ts";
 import { WriteQueue } from "./requests/write_queue.ts";
 import { EarlyCommands } from "./requests/early_commands.ts";
-import { type ManagedMachine, managedOf } from "../../machine/managed.ts";
+import type { ManagedMachine } from "../../machine/managed.ts";
 import { ReplyTrail } from "../../machine/marks/reply_trail.ts";
 import { Writes } from "./requests/writes.ts";
 
@@ -143,7 +143,8 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     const { clock, logger, meters, skipEntries: skip, stateMachine: machine, tickMs } = settings;
     const journal = startJournal(recovered);
     const events = new Events();
-    const context = { engine, settings, identity, storage, system, clock, logger, journal, events, signal };
+    const abilities = abilitiesOf(machine, storage);
+    const context = { engine, settings, identity, storage, abilities, system, clock, logger, journal, events, signal };
     this.context = context;
 
     // Network and disk.
@@ -169,7 +170,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     }
     const cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
     this.cluster = cluster;
-    const managed = managedOf(machine);
+    const { managed } = abilities.machine;
     this.managed = managed;
     managed?.attach({
       keepsArrayFields: () => supports(system.cluster.version, "arrayFields"),
@@ -185,7 +186,6 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       ...context,
       cluster,
       commands,
-      machine,
       maxVersion,
     });
     this.recordUpdates = recordUpdates;

@@ -8,14 +8,9 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
 import { maxRedialMs } from "../../../core/forming/start.ts";
 import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
+import { ABILITIES } from "../../base/abilities.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
-import {
-  type ConnectionWatcher,
-  MAX_REDIAL_MS,
-  MIN_SILENCE_MS,
-  WATCH_CONNECTIONS,
-  type WatchingHandler,
-} from "../transport/connection_watcher.ts";
+import type { ConnectionAbilities, DeclaringHandler } from "../transport/abilities.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
 import { isForwarded } from "../../wire/message_table.ts";
 import type { CloseConnection } from "./state/engine.ts";
@@ -30,7 +25,8 @@ interface InboundParts extends PeerServiceParts {
   readonly snapshots: Pick<AnyMachineSnapshots, "has" | "incoming" | "room">;
 }
 
-export class Inbound implements WatchingHandler {
+export class Inbound implements DeclaringHandler {
+  readonly [ABILITIES]: ConnectionAbilities;
   readonly #parts: InboundParts;
   readonly #service: PeerService;
   /** The messages that came on a snapshot connection. Any other `InstallSnapshot` has no file. */
@@ -40,19 +36,13 @@ export class Inbound implements WatchingHandler {
   constructor(parts: InboundParts) {
     this.#parts = parts;
     this.#service = new PeerService(parts);
-  }
-
-  [WATCH_CONNECTIONS](): ConnectionWatcher | undefined {
-    return this.#parts.connections.watch();
-  }
-
-  [MAX_REDIAL_MS](peer: NodeId): number {
-    const { identity, system } = this.#parts;
-    return maxRedialMs(identity.members, peer, system.addresses.get(peer));
-  }
-
-  get [MIN_SILENCE_MS](): number {
-    return this.#parts.settings.waits.minSilenceMs;
+    const { connections, identity, settings, system } = parts;
+    this[ABILITIES] = {
+      of: "connections",
+      watch: () => connections.watch(),
+      maxRedialMs: (peer) => maxRedialMs(identity.members, peer, system.addresses.get(peer)),
+      minSilenceMs: settings.waits.minSilenceMs,
+    };
   }
 
   admit(identity: PeerIdentity): Either<string, void> {

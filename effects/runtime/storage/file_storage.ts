@@ -1,15 +1,17 @@
 // The public entry to file-backed storage for the Raft log and snapshots. It checks the options. `open_folder.ts` does
 // the work of opening the directory.
 import * as O from "fp-ts/lib/Option.js";
+import { ABILITIES } from "../../base/abilities.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 import type { Disk } from "../../base/disk/disk.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { implementing, NON_NEGATIVE } from "../../base/options/types.ts";
+import type { DirectoryAbilities } from "./abilities.ts";
 import { Folder } from "./folder.ts";
 import { readSyncMark } from "./log/sync_mark.ts";
 import { LOCK, openFolder } from "./open_folder.ts";
-import { isBeingSetAside, planSetAside, type ResettableStorage, SET_ASIDE } from "./set_aside.ts";
+import { isBeingSetAside, planSetAside } from "./set_aside.ts";
 import type { Identity, Storage } from "./storage.ts";
 
 const MIN_SEGMENT_BYTES = 1 << 10;
@@ -64,11 +66,11 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
     decoded;
   const dataFolder = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(disk, folder);
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-  const storage: ResettableStorage = {
+  const storage: Storage & { readonly [ABILITIES]: DirectoryAbilities } = {
     open: (repair) =>
       openFolder(dataFolder, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause, repair })(),
     peekIdentity: () => peekIdentity(dataFolder),
-    [SET_ASIDE]: (plan) => planSetAside(dataFolder, LOCK, plan),
+    [ABILITIES]: { of: "directory", setAside: (plan) => planSetAside(dataFolder, LOCK, plan) },
   };
   return storage;
 }

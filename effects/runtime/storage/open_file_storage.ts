@@ -6,10 +6,9 @@ import type { EntryId, NodeId } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { LOG_HEADROOM } from "./log_headroom.ts";
+import { ABILITIES } from "../../base/abilities.ts";
 import type { DiskSpace } from "../../base/disk/disk.ts";
-import { IS_UNLINKED } from "../../base/disk/unlinked.ts";
-import { CHECK_FILES } from "./file_check.ts";
+import type { StorageAbilities } from "./abilities.ts";
 import type { Folder } from "./folder.ts";
 import type { StorageHealth } from "./health.ts";
 import type { LogWriter } from "./log/log_writer.ts";
@@ -25,7 +24,6 @@ import {
   type SnapshotWriter,
   StorageFailure,
 } from "./storage.ts";
-import { DELETE_UNINSTALLED } from "./uninstalled_snapshots.ts";
 import type { TrailFile } from "./trail_file.ts";
 
 interface StorageParts {
@@ -40,6 +38,13 @@ interface StorageParts {
 }
 
 export class OpenFileStorage implements OpenStorage {
+  readonly [ABILITIES]: StorageAbilities = {
+    of: "storage",
+    isUnlinked: () => this.#parts.segments.isUnlinked,
+    missingFiles: () => this.#missingFiles(),
+    logHeadroom: () => this.#parts.log.headroom,
+    deleteUninstalled: (at) => this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at)),
+  };
   readonly #parts: StorageParts;
   #syncing: Promise<void> | null = null;
   #isIdentified: boolean;
@@ -117,7 +122,7 @@ export class OpenFileStorage implements OpenStorage {
 
   openSnapshot(at: EntryId): Option<SnapshotFile> {
     // A failure would stop the node, whose memory may hold the last copy of the state.
-    return this.#attempt(() => this[IS_UNLINKED]() ? O.none : this.#parts.snapshots.open(at));
+    return this.#attempt(() => this.#parts.segments.isUnlinked ? O.none : this.#parts.snapshots.open(at));
   }
 
   keepSnapshots(kept: readonly EntryId[]): void {
@@ -143,25 +148,13 @@ export class OpenFileStorage implements OpenStorage {
     return this.#parts.folder.space();
   }
 
-  [DELETE_UNINSTALLED](at: EntryId): void {
-    this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at));
-  }
-
-  [CHECK_FILES](): readonly string[] {
+  #missingFiles(): readonly string[] {
     const { folder, segments, snapshots } = this.#parts;
     if (segments.isUnlinked) return []; // the whole directory is gone, so no file can be replaced
     this.#attempt(() => segments.checkSoleWriter());
     const needed = [...segments.closedNames, snapshots.newestName].filter((name) => name !== undefined);
     const names = needed.length === 0 ? null : folder.tryToList();
     return names === null ? [] : needed.filter((name) => !names.includes(name));
-  }
-
-  [LOG_HEADROOM](): number {
-    return this.#parts.log.headroom;
-  }
-
-  [IS_UNLINKED](): boolean {
-    return this.#parts.segments.isUnlinked;
   }
 
   /** Errors from the final sync are ignored, because unsynced writes were never acknowledged. */

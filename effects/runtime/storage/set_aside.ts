@@ -15,20 +15,7 @@ import { segmentName, sequenceOf } from "./log/segment.ts";
 import { readSyncMark, SYNC_MARK } from "./log/sync_mark.ts";
 import { FORMER_TERMS } from "./former_log.ts";
 import { isStraySnapshot, snapshotName } from "./snapshots/snapshot_format.ts";
-import { type OpenStorage, type Storage, StorageFailure } from "./storage.ts";
-
-/** The key of an internal method of `fileStorage`. */
-export const SET_ASIDE: unique symbol = Symbol("raftfold.setAside");
-
-/** A storage that can start over. */
-export interface ResettableStorage extends Storage {
-  /** The storage must be closed. */
-  [SET_ASIDE](plan: AsidePlan): Promise<void>;
-}
-
-export function isResettable(storage: Storage): storage is ResettableStorage {
-  return SET_ASIDE in storage;
-}
+import { type OpenStorage, StorageFailure } from "./storage.ts";
 
 export interface AsidePlan {
   /** Appended to the names of the former files. */

@@ -3,8 +3,9 @@ import { assertEquals } from "@std/assert";
 import { cpSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { stateAbilities } from "../../../effects/machine/abilities.ts";
+import { storageAbilities } from "../../../effects/runtime/storage/abilities.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
-import { isUnlinked } from "../../../effects/base/disk/unlinked.ts";
 import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
@@ -20,7 +21,7 @@ const source = (path: string): URL => new URL(`../../../${path}`, import.meta.ur
 const PROGRAM = `
   import { fileStorage, replicate } from "${source("mod.ts")}";
   import { openFileStorage } from "${source("effects/host/file/mod.ts")}";
-  import { isUnlinked } from "${source("effects/base/disk/unlinked.ts")}";
+  import { storageAbilities } from "${source("effects/runtime/storage/abilities.ts")}";
   import { snapshot } from "${source("tests/host/file/writes.ts")}";
   const changes = {
     "release deleted": (root) => Deno.removeSync(root + "/app", { recursive: true }),
@@ -44,7 +45,7 @@ const PROGRAM = `
     await host.write(snapshot(1, "state"));
     await store.node.compact();
     await store.dispatch(2);
-    const isLost = isUnlinked(log);
+    const isLost = storageAbilities(log).isUnlinked();
     await Promise.all([host.close(), log.close(), store.close()]);
 
     Deno.chdir(root + (isLinked ? "/shared" : name.endsWith("renamed") ? "/old/data" : "/app/data"));
@@ -68,7 +69,7 @@ test("a log and an SQLite store notice that their directory was swapped for a co
   const root = tempDirectory();
   const log = right(await fileStorage(`${root}/data/raft`).open());
   const store = right(await sqliteStore({ folder: `${root}/data/kv` }));
-  const areUnlinked = () => [isUnlinked(log), isUnlinked(store.durability)];
+  const areUnlinked = () => [storageAbilities(log).isUnlinked(), stateAbilities(store.durability).isUnlinked()];
   try {
     await delay(20); // file times have a resolution of a few milliseconds
     cpSync(`${root}/data`, `${root}/copy`, { recursive: true, preserveTimestamps: true });
@@ -90,9 +91,9 @@ test("an SQLite store tells a deleted link from a deleted directory", async () =
   const store = right(await sqliteStore({ folder: `${release}/data/kv` }));
   try {
     Deno.removeSync(`${release}/data`);
-    assertEquals(isUnlinked(store.durability), false);
+    assertEquals(stateAbilities(store.durability).isUnlinked(), false);
     Deno.removeSync(`${shared}/kv`, { recursive: true });
-    assertEquals(isUnlinked(store.durability), true);
+    assertEquals(stateAbilities(store.durability).isUnlinked(), true);
   } finally {
     await store.close();
   }

@@ -1,7 +1,7 @@
 // Blocks a flush on the small volume at `Deno.args[0]`, and then frees exactly the space that the store asks for.
 import { randomBytes } from "node:crypto";
 import { volumeSpace } from "../../../effects/base/disk/volume.ts";
-import { obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
+import { stateAbilities } from "../../../effects/machine/abilities.ts";
 import { bytes } from "../../support/bytes.ts";
 import { waitFor } from "../../support/wait.ts";
 import { openSqlite } from "./sqlite_support.ts";
@@ -27,7 +27,7 @@ store = await openSqlite(`${volume}/kv`);
 Deno.writeTextFileSync(`${volume}/other`, "");
 leaveFree(1 << 20);
 const rewritten = rewrite(2, 2);
-const neededBytes = (): number => obstacleOf(store.durability)?.neededBytes ?? 0;
+const neededBytes = (): number => stateAbilities(store.durability).obstacle()?.neededBytes ?? 0;
 await waitFor("the blocked flush", () => neededBytes() > 0);
 console.log(`needs ${Math.ceil(neededBytes() / 2 ** 20)} MiB`);
 leaveFree(neededBytes());

@@ -9,7 +9,7 @@ import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
 import { spaceLimitOf } from "../../../effects/base/input/no_space.ts";
-import { borrowedBytes, obstacleOf } from "../../../effects/runtime/node/contract/obstacle.ts";
+import { stateAbilities } from "../../../effects/machine/abilities.ts";
 import { bytes } from "../../support/bytes.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
@@ -31,9 +31,15 @@ landingTest(
       assertEquals(await store.durability.sync(), 1);
       const walBytes = fs.statSync(walPath).size;
       assertGreater(walBytes, 200_000);
-      assertEquals(obstacleOf(store.durability), { cause: "connection", blocksWrites: false, walPath, walBytes });
+      assertEquals(stateAbilities(store.durability).obstacle(), {
+        cause: "connection",
+        blocksWrites: false,
+        walPath,
+        walBytes,
+      });
       reader.close();
-      await waitFor("an empty WAL", () => fs.statSync(walPath).size === 0 && obstacleOf(store.durability) === null);
+      await waitFor("an empty WAL", () =>
+        fs.statSync(walPath).size === 0 && stateAbilities(store.durability).obstacle() === null);
     }),
 );
 
@@ -44,10 +50,10 @@ landingTest("a flush waits for another connection's write lock", () =>
     store.put("default", bytes("key"), bytes("value"));
     await store.commit(1, []);
     const synced = store.durability.sync();
-    await waitFor("the blocked flush", () => obstacleOf(store.durability)?.blocksWrites === true);
-    assertEquals(obstacleOf(store.durability)?.cause, "connection");
+    await waitFor("the blocked flush", () => stateAbilities(store.durability).obstacle()?.blocksWrites === true);
+    assertEquals(stateAbilities(store.durability).obstacle()?.cause, "connection");
     outside.close();
-    assertEquals([await synced, obstacleOf(store.durability)], [1, null]);
+    assertEquals([await synced, stateAbilities(store.durability).obstacle()], [1, null]);
   }));
 
 landingTest(
@@ -58,9 +64,9 @@ landingTest(
         store.put("default", bytes("key"), bytes(`${index}`));
         await store.commit(index, []);
         const synced = store.durability.sync();
-        const during = borrowedBytes(store.durability);
+        const during = stateAbilities(store.durability).borrowedBytes();
         await synced;
-        return [during, borrowedBytes(store.durability)];
+        return [during, stateAbilities(store.durability).borrowedBytes()];
       };
       // The snapshot must have more chunks than it prefetches.
       for (let i = 0; i < 4; i++) store.put("default", bytes(`${i}`), new Uint8Array(1 << 20));
@@ -70,7 +76,7 @@ landingTest(
       assertGreater(pinnedBytes, 0);
       assertLessOrEqual(pinnedBytes, fs.statSync(`${folder}/pairs-1.db-wal`).size);
       await snapshot.return?.();
-      await waitFor("the checkpoint", () => borrowedBytes(store.durability) === 0);
+      await waitFor("the checkpoint", () => stateAbilities(store.durability).borrowedBytes() === 0);
     }),
 );
 

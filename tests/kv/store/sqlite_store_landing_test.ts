@@ -6,7 +6,7 @@ import { DatabaseSync } from "node:sqlite";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
 import { SqliteWriteQueue } from "../../../effects/kv/store/sqlite/write_queue.ts";
 import { kvStateMachine, type SqliteStore, sqliteStore, StoreFailure } from "../../../effects/kv/mod.ts";
-import { discardOf } from "../../../effects/runtime/node/contract/disk_reserve.ts";
+import { stateAbilities } from "../../../effects/machine/abilities.ts";
 import { bytes } from "../../support/bytes.ts";
 import { left } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
@@ -45,7 +45,7 @@ releaseTest(
       const machine = kvStateMachine(first);
       await apply(machine, 1, [set("a", "v".repeat(500_000))]);
       const snapshot = await collect(machine.snapshot());
-      await discardOf(machine.durability)!();
+      await stateAbilities(machine.durability).discard!();
       assertGreater(200_000, first.durability.size!());
       first.crash();
       const second = await openSqlite(folder);

@@ -9,7 +9,7 @@ import { kvStateMachine, memoryStore, type SqliteStore, sqliteStore } from "../.
 import { setStoreAside } from "../../../effects/kv/serve/set_store_aside.ts";
 import { fileRecorder } from "../../../effects/recording/file_recorder.ts";
 import { reasonOf } from "../../../effects/base/problem.ts";
-import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
+import { directoryAbilities } from "../../../effects/runtime/storage/abilities.ts";
 import {
   fileStorage,
   memoryNetwork,
@@ -96,8 +96,8 @@ class NodeLife {
     this.#strays.assertAllThere();
   }
 
-  get #storage(): ResettableStorage {
-    return fileStorage(`${this.#data}/raft`, { segmentBytes: 2_048 }) as ResettableStorage;
+  get #storage() {
+    return fileStorage(`${this.#data}/raft`, { segmentBytes: 2_048 });
   }
 
   /** Only a store without its record may refuse to start, and only beside a copy that has a checkpoint mark too. */
@@ -139,7 +139,7 @@ class NodeLife {
   async #startOver(): Promise<void> {
     const suffix = `.removed-${this.#id++}`;
     setStoreAside(this.#data, suffix);
-    await this.#storage[SET_ASIDE]({ suffix, peers: [], term: 0 });
+    await directoryAbilities(this.#storage).setAside!({ suffix, peers: [], term: 0 });
     if (this.#isDurable) {
       this.#strays.moved(`${this.#data}/kv`, `${this.#data}/kv${suffix}`);
       this.#strays.copyDirectory(`${this.#data}/kv${suffix}`, `${this.#data}/kv.removed-2027010${this.#id}`);

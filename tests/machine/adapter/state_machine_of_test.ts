@@ -68,12 +68,11 @@ Deno.test("commands share a batch unless apply is wrapped, and an error still na
 Deno.test("a batch of slow commands pauses, and the next one is short", async () => {
   const batches = new Batches();
   batches.mayShare = true;
-  const nextSize = () => Array.from({ length: 99 }).findIndex(() => batches.isFull()) + 1;
   for (let i = 0; i < 9; i++) batches.apply([1], () => 0, undefined);
-  const [size, events]: [number, unknown[]] = [nextSize(), []];
+  const [size, events]: [number, unknown[]] = [batches.limit, []];
   const slice = { isOver: true, pause: () => Promise.resolve(void events.push("pause")) };
   assertEquals(await batches.apply([7, 8], (position) => events.push(position), slice), [1, 3]);
-  assertEquals([size, events, nextSize()], [16, [0, "pause", 1], 1]);
+  assertEquals([size, events, batches.limit], [16, [0, "pause", 1], 1]);
 });
 
 Deno.test("later commands change no reply or answer of stateMachineOf", async () => {

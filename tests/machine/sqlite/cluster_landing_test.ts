@@ -3,8 +3,8 @@ import { assertEquals, assertGreater, assertMatch, assertRejects, assertThrows }
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
+import { managedOf } from "../../../effects/machine/abilities.ts";
 import * as raft from "../../../effects/mod.ts";
-import { managedOf } from "../../../effects/machine/managed.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";

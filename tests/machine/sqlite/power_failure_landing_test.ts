@@ -2,8 +2,8 @@
 import { assertEquals, assertGreaterOrEqual, assertRejects } from "@std/assert";
 import fs from "node:fs";
 import { basename } from "node:path";
+import { managedOf } from "../../../effects/machine/abilities.ts";
 import { type Random, seededRandom } from "../../../effects/mod.ts";
-import { managedOf } from "../../../effects/machine/managed.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { tempDirectory } from "../../support/directory.ts";

@@ -12,7 +12,7 @@ import {
 import * as E from "fp-ts/lib/Either.js";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { type HostMachine, memoryHostStorage, type RunningHost, startHost } from "../../../effects/host/mod.ts";
-import { managedOf } from "../../../effects/machine/managed.ts";
+import { managedOf } from "../../../effects/machine/abilities.ts";
 import * as raft from "../../../mod.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";

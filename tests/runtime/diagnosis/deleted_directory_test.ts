@@ -140,9 +140,11 @@ releaseTest(
     const program = `
     import { fileStorage } from "${source("mod.ts")}";
     import { sqliteStore } from "${source("kv/mod.ts")}";
-    import { isUnlinked } from "${source("base/disk/unlinked.ts")}";
+    import { stateAbilities } from "${source("machine/abilities.ts")}";
+    import { storageAbilities } from "${source("runtime/storage/abilities.ts")}";
     const [storage, store] = [await fileStorage("data/raft").open(), await sqliteStore({ folder: "data/kv" })];
-    const report = (what) => console.log(what, isUnlinked(storage.right), isUnlinked(store.right.durability));
+    const parts = [storageAbilities(storage.right), stateAbilities(store.right.durability)];
+    const report = (what) => console.log(what, ...parts.map((part) => part.isUnlinked()));
     Deno.renameSync("../app", "../moved");
     report("working directory renamed:");
     Deno.renameSync("../moved", "../app");

@@ -9,7 +9,7 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import type { Address } from "../../../effects/runtime/storage/storage.ts";
 import { newContext } from "../../../effects/runtime/transport/tcp/transport_context.ts";
-import { limitsFor } from "../../../effects/runtime/transport/connection_watcher.ts";
+import { limitsFor } from "../../../effects/runtime/transport/abilities.ts";
 import type { TransportLimits } from "../../../effects/runtime/transport/limits.ts";
 import { OpenTcpTransport } from "../../../effects/runtime/transport/tcp/open_tcp_transport.ts";
 import { formatAddress, type HostAndPort, parseAddress } from "../../../effects/runtime/transport/address.ts";

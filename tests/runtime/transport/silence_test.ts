@@ -1,8 +1,9 @@
 // Under a long election timeout, a silent connection is replaced early only if its peer runs.
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { ABILITIES } from "../../../effects/base/abilities.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
-import { MIN_SILENCE_MS, type WatchingHandler } from "../../../effects/runtime/transport/connection_watcher.ts";
+import { connectionAbilities, type DeclaringHandler } from "../../../effects/runtime/transport/abilities.ts";
 import { snapshotFile } from "./contract.ts";
 import { type PipeWorld, pipeWorld } from "./pipes.ts";
 import {
@@ -26,7 +27,10 @@ async function startSender(world: PipeWorld, receiver?: MemberOptions): Promise<
   const sender = await start(world, 1, {
     transport: {
       open(local, handler) {
-        const watching: WatchingHandler = { ...handler, [MIN_SILENCE_MS]: ELECTION_MS };
+        const watching: DeclaringHandler = {
+          ...handler,
+          [ABILITIES]: { ...connectionAbilities(handler), minSilenceMs: ELECTION_MS },
+        };
         return world.transport(1).open(local, watching);
       },
     },

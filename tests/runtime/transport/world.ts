@@ -4,6 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
+import { ABILITIES } from "../../../effects/base/abilities.ts";
 import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
@@ -24,9 +25,9 @@ import {
 } from "../../../effects/runtime/transport/mod.ts";
 import {
   type ConnectionWatcher,
-  WATCH_CONNECTIONS,
-  type WatchingHandler,
-} from "../../../effects/runtime/transport/connection_watcher.ts";
+  type DeclaringHandler,
+  PLAIN_CONNECTIONS,
+} from "../../../effects/runtime/transport/abilities.ts";
 import { waitFor } from "../../support/wait.ts";
 
 /** The cluster name of all test nodes. */
@@ -123,8 +124,8 @@ const running = new WeakMap<World, Set<Member>>();
 export async function start(world: World, id: NodeId, options: MemberOptions = {}): Promise<Member> {
   const notes = new Notes();
   const { admit = () => E.right(undefined) } = options;
-  const handler: WatchingHandler = {
-    [WATCH_CONNECTIONS]: () => options.watcher,
+  const handler: DeclaringHandler = {
+    [ABILITIES]: { ...PLAIN_CONNECTIONS, watch: () => options.watcher },
     admit: (peer) => {
       notes.asked.push(peer);
       return admit(peer);

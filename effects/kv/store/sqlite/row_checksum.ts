@@ -4,7 +4,8 @@
 // A checksum has 52 bits, so that it fits a double. The low 32 cover the key and the value. The high 20 cover the
 // table, the key and the value's length, and can be verified without reading a large value.
 import type { Bytes } from "../../../../core/entry.ts";
-import { describeNeed, type ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
+import type { ObstacleCause } from "../../../machine/abilities.ts";
+import { describeNeed } from "../../../runtime/node/contract/obstacle.ts";
 import { StateCorruption } from "../../../machine/state_machine.ts";
 import { withAccessAdvice } from "../../../base/input/file_error.ts";
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";

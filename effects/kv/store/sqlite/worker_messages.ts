@@ -1,7 +1,6 @@
 // The protocol between the main thread and the SQLite worker. Each request gets one reply, in order.
 import type { Bytes } from "../../../../core/entry.ts";
-import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
-import type { StartPhase } from "../../../runtime/node/contract/start_phase.ts";
+import type { ObstacleCause, StartPhase } from "../../../machine/abilities.ts";
 import type { Restored, SystemRecord } from "../../../machine/state_machine.ts";
 
 /** Locks a directory and opens its database. */

@@ -9,10 +9,11 @@
 // - An *obstacle* is what a commit or a checkpoint must wait for. The obstacle "connection" is another program's lock.
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
+import type { ObstacleCause } from "../../../machine/abilities.ts";
 import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { isMissing } from "../../../base/disk/unlinked.ts";
-import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
+import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { CheckpointRoom } from "../../../machine/sqlite_file/checkpoint_room.ts";
 import { advanceGeneration, generationOf, pragmaOf } from "../../../machine/sqlite_file/database_header.ts";

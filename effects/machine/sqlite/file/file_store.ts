@@ -1,8 +1,10 @@
 // A database in a file: how it is opened, read in workers, and replaced by a snapshot. `writer.ts` has all that changes it.
 import type { Bytes } from "../../../../core/entry.ts";
-import { IS_UNLINKED, watchPath } from "../../../base/disk/unlinked.ts";
+import { ABILITIES } from "../../../base/abilities.ts";
+import { watchPath } from "../../../base/disk/unlinked.ts";
 import { reasonOf } from "../../../base/reason.ts";
-import { IS_REPLACEABLE, type ManagingNode } from "../../managed.ts";
+import type { StateAbilities } from "../../abilities.ts";
+import type { ManagingNode } from "../../managed.ts";
 import { type Durability, type Restored, StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
 import type { SystemRecord } from "../../system_record.ts";
@@ -35,7 +37,7 @@ interface Opened {
 }
 
 export class FileStore implements Store {
-  readonly durability: Durability & { [IS_UNLINKED](): boolean; [IS_REPLACEABLE]: true };
+  readonly durability: Durability & { readonly [ABILITIES]: StateAbilities };
   readonly #files: DatabaseFiles;
   readonly #readers = new Readers();
   readonly #threads = new Workers(IDLE_MS);
@@ -65,8 +67,15 @@ export class FileStore implements Store {
       durable: () => this.#writer.durable,
       sync: () => this.#writer.sync(),
       size: () => this.#writer.bytes,
-      [IS_REPLACEABLE]: true,
-      [IS_UNLINKED]: () => this.#isUnlinked(),
+      [ABILITIES]: {
+        of: "state",
+        isReplaceable: true,
+        isUnlinked: () => this.#isUnlinked(),
+        obstacle: () => null,
+        borrowedBytes: () => 0,
+        onStart: () => {},
+        discard: null,
+      },
     };
   }
 
@@ -94,8 +103,8 @@ export class FileStore implements Store {
     this.#writer.transaction.applied(position, records());
   }
 
-  rehearse<A>(work: (position: Position) => A): A | null {
-    return this.#writer.rehearse(() => work(this.#writer.transaction.position));
+  dryRun<A>(work: (position: Position) => A): A | null {
+    return this.#writer.dryRun(() => work(this.#writer.transaction.position));
   }
 
   migrate(migration: Migration): Promise<void> {

@@ -9,7 +9,7 @@ import { isBusy } from "../sql/errors.ts";
 /** Fewer free pages stay in the file, so that a queue does not shrink and grow it all the time. */
 const MIN_FREE_PAGES = 64;
 
-const REHEARSAL_CACHE_PAGES = 64;
+const DRY_RUN_CACHE_PAGES = 64;
 
 export class SharedTransaction {
   readonly connection: Connection;
@@ -118,13 +118,13 @@ export class SharedTransaction {
    * Runs `work` in a transaction of its own, and rolls that back. It writes nearly all changed pages to the WAL, as a commit
    * would. Returns null if it cannot run, or if it fails, as on a full disk.
    */
-  rehearse<A>(work: () => A): A | null {
+  dryRun<A>(work: () => A): A | null {
     const { connection } = this;
     const { database } = connection;
     if (this.isOpen || connection.failure !== null || !this.begin()) return null;
     const cacheSize = database.prepare("PRAGMA cache_size").get()?.cache_size;
     try {
-      execute(database, `PRAGMA cache_size = ${REHEARSAL_CACHE_PAGES}`);
+      execute(database, `PRAGMA cache_size = ${DRY_RUN_CACHE_PAGES}`);
       return work();
     } catch (error) {
       if (!(connection.fail(error) instanceof StateCorruption)) connection.failure = null;

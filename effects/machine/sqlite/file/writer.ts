@@ -104,7 +104,7 @@ export class Writer {
   }
 
   /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if its writes leave too little space. */
-  rehearse<A>(work: () => A): A | null {
+  dryRun<A>(work: () => A): A | null {
     if (this.#isMigrating || this.#closing !== null || this.connection.failure !== null) return null;
     const { transaction } = this;
     if (this.#taskCount === 0) {
@@ -112,7 +112,7 @@ export class Writer {
       transaction.noticeEdits();
     }
     const before = this.#files.freeBytes;
-    const result = transaction.rehearse(work);
+    const result = transaction.dryRun(work);
     const fits = this.#files.freeBytes >= before / 4;
     // The Raft log may need that space before a worker could return it.
     if (!fits) transaction.truncateWal();

@@ -1,39 +1,19 @@
 // What state machines and storages contribute to the disk rules of `core/disk/`.
 import { withReserve } from "../../../../core/disk/reserve.ts";
 import type { DiskUse } from "../../../../core/disk/writes.ts";
+import type { MachineAbilities } from "../../../machine/abilities.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import type { DiskStatus } from "./raft_node.ts";
-import type { Durability } from "../../../machine/state_machine.ts";
-
-/** The key of a state machine's method that refines `mayGrow`. A symbol cannot collide with a user's field. */
-export const DISK_USE: unique symbol = Symbol("diskUse");
-
-export interface WithDiskUse<Command> {
-  mayGrow?(command: Command): boolean;
-  [DISK_USE]?(command: Command): DiskUse;
-}
 
 /** What `command` needs from a disk, according to its state machine. */
-export function diskUseIn<Command>(machine: WithDiskUse<Command>, command: Command): DiskUse {
+export function diskUseIn<Command>(
+  machine: { mayGrow?(command: Command): boolean },
+  { diskUseOf }: MachineAbilities,
+  command: Command,
+): DiskUse {
   if (machine.mayGrow?.(command) !== false) return "data";
-  const use = machine[DISK_USE]?.(command) ?? "nothing";
+  const use = diskUseOf(command);
   return use === "data" ? "metadata" : use; // A wrapper may have replaced `mayGrow`.
-}
-
-/**
- * The key of a method of `Durability` that deletes the state to make room for a snapshot. Until a snapshot has been
- * restored, the state machine must open with `wasCorrupt`. It must also stay usable after `restore` has run out of
- * space.
- */
-export const DISCARD_STATE: unique symbol = Symbol("discardState");
-
-export interface DiscardableDurability extends Durability {
-  readonly [DISCARD_STATE]?: () => Promise<void>;
-}
-
-/** The method that deletes a durable state, if it has one. */
-export function discardOf(durability: DiscardableDurability | undefined): (() => Promise<void>) | undefined {
-  return durability?.[DISCARD_STATE];
 }
 
 /** The key in a node's status of the disk with the least room among those that limit writes. */

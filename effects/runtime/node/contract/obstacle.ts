@@ -1,52 +1,9 @@
-// What keeps a durable state machine from writing its database, or from freeing its write-ahead log: how the state
-// machine reports it, and the alarm that tells the operator.
+// The alarms that name what keeps a durable state machine from writing its database, or from freeing its write-ahead log.
 import { type Volume, walFillsVolume } from "../../../../core/disk/reserve.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { Obstacle } from "../../../machine/abilities.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
-import { NO_SPACE, type SpaceLimit } from "../../../base/input/no_space.ts";
-import type { Durability } from "../../../machine/state_machine.ts";
-
-/** A lack of space, another program's connection to the database, or a snapshot that the node itself is reading. */
-export type ObstacleCause = SpaceLimit | "connection" | "snapshot";
-
-export interface Obstacle {
-  readonly cause: ObstacleCause;
-  /** Whether writes are waiting. Otherwise only the write-ahead log (WAL) grows. */
-  readonly blocksWrites: boolean;
-  readonly walPath: string;
-  readonly walBytes: number;
-  /** The free space without which the waiting writes cannot be stored, if it is known. */
-  readonly neededBytes?: number;
-}
-
-/** The key of the method of `Durability`. A symbol cannot collide with a user's field. */
-export const OBSTACLE: unique symbol = Symbol("raftfold.obstacle");
-
-/** The key of the method of `Durability` that reports the most disk space that work in progress may return. */
-export const BORROWED_BYTES: unique symbol = Symbol("raftfold.borrowedBytes");
-
-interface ObstructedDurability extends Durability {
-  readonly [OBSTACLE]?: () => Obstacle | null;
-  readonly [BORROWED_BYTES]?: () => number;
-}
-
-/** Returns null if nothing is known. A user's `Proxy` may throw on an unknown key, which must not stop the node. */
-export function obstacleOf(durability: ObstructedDurability | undefined): Obstacle | null {
-  try {
-    return durability !== undefined && OBSTACLE in durability ? durability[OBSTACLE]?.() ?? null : null;
-  } catch {
-    return null;
-  }
-}
-
-/** Returns 0 if nothing is known. Like `obstacleOf`, it never throws. */
-export function borrowedBytes(durability: ObstructedDurability | undefined): number {
-  try {
-    return durability !== undefined && BORROWED_BYTES in durability ? durability[BORROWED_BYTES]?.() ?? 0 : 0;
-  } catch {
-    return 0;
-  }
-}
+import { NO_SPACE } from "../../../base/input/no_space.ts";
 
 /** Rounds up, which also keeps the text from changing with every attempt. */
 export function describeNeed(neededBytes: number): string {

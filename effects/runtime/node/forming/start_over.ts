@@ -8,7 +8,7 @@ import { type Config, idle, type Place } from "../../../../core/forming/state.ts
 import { stepForming } from "../../../../core/forming/step.ts";
 import { type Clock, dateOf } from "../../../base/clock/clock.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
-import { isResettable, SET_ASIDE } from "../../storage/set_aside.ts";
+import { directoryAbilities } from "../../storage/abilities.ts";
 import type { Found, Identity, OpenStorage, Storage } from "../../storage/storage.ts";
 import { StartFailure } from "../contract/failures.ts";
 import { gaveWayIn, loadMetadata, peerTableWith } from "../state/metadata.ts";
@@ -107,7 +107,8 @@ export async function moveAside(
   move: MoveAside,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<void> {
-  if (!isResettable(storage)) throw new StartOver(O.some(move));
+  const { setAside } = directoryAbilities(storage);
+  if (setAside === null) throw new StartOver(O.some(move));
   const { acknowledged, cause, raisesTerm, stored } = move;
   const suffix = suffixOf(move, clock);
   // Added processes that started first have only waited for each other, which is part of a healthy deploy.
@@ -116,5 +117,5 @@ export async function moveAside(
   const message = `${hadNoCluster ? JOINS_INSTEAD : MOVE_MESSAGES[cause]} ${advice}`;
   const fields = { formerData: `*${suffix}`, ...acknowledged > 0 && { acknowledged } };
   logger.log(cause === "Removed" || hadNoCluster ? "info" : "error", message, fields);
-  await storage[SET_ASIDE]({ suffix, peers: peerTableWith(stored), term: raisesTerm ? dateOf(clock) : 0 });
+  await setAside({ suffix, peers: peerTableWith(stored), term: raisesTerm ? dateOf(clock) : 0 });
 }

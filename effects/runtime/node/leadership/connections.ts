@@ -1,7 +1,7 @@
 // Tracks the connections of a node whose transport reports them, so that the reducer can hold an election without
 // waiting for its timer (`core/early_election.ts`). A node on another transport, or without `fastFailover`, reports nothing.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { ConnectionWatcher } from "../../transport/connection_watcher.ts";
+import type { ConnectionWatcher } from "../../transport/abilities.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";

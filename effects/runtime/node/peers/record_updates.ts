@@ -7,7 +7,6 @@ import type { Log } from "../../../../core/log.ts";
 import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
 import { dateOf } from "../../../base/clock/clock.ts";
 import { randomName } from "../../../base/random/random.ts";
-import { managedOf } from "../../../machine/managed.ts";
 import { tableLimitsOf } from "../../session/limits.ts";
 import type { RecordUpdate } from "../state/cluster_record.ts";
 import { isRedeclared, planUpdate } from "../state/planned_update.ts";
@@ -27,7 +26,6 @@ export interface StateReader {
 interface RecordUpdatesParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly commands: StateReader;
-  readonly machine: object;
   /** The version to which this node raises the cluster, once every member supports it. */
   readonly maxVersion: number;
 }
@@ -41,7 +39,7 @@ export class RecordUpdates {
 
   constructor(parts: RecordUpdatesParts) {
     this.#parts = parts;
-    this.#hasVersions = (managedOf(parts.machine)?.versions ?? null) !== null;
+    this.#hasVersions = (parts.abilities.machine.managed?.versions ?? null) !== null;
   }
 
   /**

@@ -1,7 +1,7 @@
 // Refuses to start a program whose machine lacks a version that the node's data needs.
 import * as O from "fp-ts/lib/Option.js";
 import { newestOf } from "../../../../core/releases/rollout.ts";
-import { managedOf } from "../../../machine/managed.ts";
+import { managedOf } from "../../../machine/abilities.ts";
 import { missingVersion } from "../../../machine/versions/chain.ts";
 import type { Found } from "../../storage/storage.ts";
 import { commandIn } from "../requests/change_history.ts";

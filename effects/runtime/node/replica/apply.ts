@@ -11,6 +11,7 @@ import type { FailedLoad } from "../../../../core/disk/snapshots.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { type Clock, TimeSlice } from "../../../base/clock/clock.ts";
+import { beginAt, versionsFor } from "../../../machine/abilities.ts";
 import { FAILING_TEST } from "../../findings/difference_advice.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
 import { isInstance } from "../../../base/realm.ts";
@@ -18,13 +19,12 @@ import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch } from "./apply_batch.ts";
 import { recordUpdateIn } from "../state/record_codec.ts";
-import type { Engine } from "../state/engine.ts";
-import { beginAt, type MachineVersions, managedOf, versionsFor } from "../../../machine/managed.ts";
+import type { Abilities, Engine } from "../state/engine.ts";
+import type { MachineVersions } from "../../../machine/managed.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { Meters } from "../contract/settings.ts";
 import { type Codec, StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
-import { discardOf } from "../contract/disk_reserve.ts";
 import { deleteSnapshot, loadSnapshot, type NoRoom } from "./load_snapshot.ts";
 import { QueryGate } from "./query_gate.ts";
 import { CommittedQueue } from "./committed_queue.ts";
@@ -33,6 +33,7 @@ import type { ApplyObserver, ReplayCheck } from "./apply_observer.ts";
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
+  readonly abilities: Abilities;
   readonly system: SystemState;
   readonly storage: OpenStorage;
   readonly clock: Clock;
@@ -114,7 +115,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** `index` is the state machine's applied index. */
   constructor(parts: ApplierParts<Command, Reply, Query, Answer>, index: number) {
     this.#parts = parts;
-    this.#codec = codecInForce(parts.machine.codec, managedOf(parts.machine)?.versions ?? null);
+    this.#codec = codecInForce(parts.machine.codec, parts.abilities.machine.managed?.versions ?? null);
     this.#gate = new QueryGate(parts.clock);
     this.#slice = new TimeSlice(parts.clock);
     this.#index = index;
@@ -400,6 +401,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** Whether the state is hashed after the batch's last entry, or the state machine asks for a batch to end there. */
   #mustEnd({ commands, index }: ApplyBatch<Command, Reply>): boolean {
     if (index === this.#replay?.indexes[0] || index === this.batchEnd) return true;
+    if (commands.length >= (this.#parts.abilities.machine.managed?.maxBatchCommands ?? Infinity)) return true;
     // A codec may decode a command to undefined, so only the length shows whether there is one.
     return commands.length > 0 && Boolean(this.#parts.machine.endsBatch?.(commands[commands.length - 1]));
   }
@@ -415,7 +417,7 @@ export class Applier<Command, Reply, Query, Answer> {
       return null;
     }
     const failed = (error: unknown): never => {
-      throw batch.failure(error, managedOf(machine) === null ? undefined : FIX_APPLY);
+      throw batch.failure(error, this.#parts.abilities.machine.managed === null ? undefined : FIX_APPLY);
     };
     let replies: readonly Reply[] | Promise<readonly Reply[]>;
     try {
@@ -531,9 +533,9 @@ export class Applier<Command, Reply, Query, Answer> {
 
   /** Leaves the state suspended until `snapshot_room.ts` has found room for another snapshot. */
   #abandonLoad(snapshot: Snapshot, { error, load, message }: NoRoom, isRepair: boolean): void {
-    const { logger, machine, storage } = this.#parts;
+    const { logger, storage } = this.#parts;
     // A user's state machine may rely on never being called again after it has thrown.
-    const isUsable = discardOf(machine.durability) !== undefined;
+    const isUsable = this.#parts.abilities.state.discard !== null;
     logger.log(isUsable ? "warn" : "error", message, { index: snapshot.index, bytes: load.size });
     if (!isUsable) throw error;
     deleteSnapshot(storage, snapshot); // The next snapshot needs the file's space.

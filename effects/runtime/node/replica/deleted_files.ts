@@ -4,9 +4,7 @@
 // covers every entry that the deleted files held. `directory_watch.ts` handles the loss of the whole directory.
 import * as O from "fp-ts/lib/Option.js";
 import type { Durability } from "../../../machine/state_machine.ts";
-import { CHECK_FILES, type WithFileCheck } from "../../storage/file_check.ts";
 import { snapshotName } from "../../storage/snapshots/snapshot_format.ts";
-import type { OpenStorage } from "../../storage/storage.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { AnyMachineSnapshots } from "./snapshots.ts";
@@ -51,9 +49,8 @@ export class DeletedFiles {
 
   /** Returns all missing files, unless each of them has been replaced. */
   #findMissing(): readonly string[] {
-    const storage: OpenStorage & WithFileCheck = this.#parts.storage;
     try {
-      const missing = storage[CHECK_FILES]?.() ?? [];
+      const missing = this.#parts.abilities.storage.missingFiles();
       return missing.every((name) => this.#replaced.includes(name)) ? [] : missing;
     } catch (error) {
       this.#parts.engine.stop(stopReason(error, "Failed"));

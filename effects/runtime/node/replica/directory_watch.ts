@@ -15,14 +15,11 @@ import {
 import { withoutUncommittedWrites } from "../../../../core/disk/writes.ts";
 import type { Entry } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
-import { isUnlinked } from "../../../base/disk/unlinked.ts";
 import { isStamped, readStamp, type Stamped } from "../../session/stamp.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
-import type { Durability } from "../../../machine/state_machine.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 interface DirectoryWatchParts extends NodeContext {
-  readonly machine: { readonly durability?: Durability };
 }
 
 const IS_DELETED = "its data directory was deleted or moved, so it may lose its data when it stops";
@@ -53,10 +50,10 @@ export class DirectoryWatch {
   }
 
   #checkIfDue(activity: Activity): void {
-    const { clock, machine, storage } = this.#parts;
+    const { abilities: { state, storage }, clock } = this.#parts;
     const now = clock.now();
     if (!isCheckDue(this.#checks, activity, now)) return;
-    this.#checks = withCheck(this.#checks, isUnlinked(storage) || isUnlinked(machine.durability ?? {}), now);
+    this.#checks = withCheck(this.#checks, storage.isUnlinked() || state.isUnlinked(), now);
   }
 
   #alarm(): Alarm | null {

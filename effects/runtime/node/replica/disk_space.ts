@@ -33,10 +33,8 @@ import {
 } from "../../../../core/disk/writes.ts";
 import type { NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
-import { LOG_HEADROOM, type WithLogHeadroom } from "../../storage/log_headroom.ts";
-import type { OpenStorage } from "../../storage/storage.ts";
-import { discardOf, diskOf } from "../contract/disk_reserve.ts";
-import { borrowedBytes, neededSpaceAlarm, obstacleAlarm, obstacleOf } from "../contract/obstacle.ts";
+import { diskOf } from "../contract/disk_reserve.ts";
+import { neededSpaceAlarm, obstacleAlarm } from "../contract/obstacle.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
@@ -76,20 +74,19 @@ export class DiskWatch {
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
     this.measure();
-    parts.journal.poll(() => obstacleAlarm(parts.identity.id, obstacleOf(parts.machine.durability), this.own));
-    parts.journal.poll(() => neededSpaceAlarm(parts.identity.id, obstacleOf(parts.machine.durability)));
+    parts.journal.poll(() => obstacleAlarm(parts.identity.id, parts.abilities.state.obstacle(), this.own));
+    parts.journal.poll(() => neededSpaceAlarm(parts.identity.id, parts.abilities.state.obstacle()));
     this.directory = new DirectoryWatch(parts);
   }
 
   /** Measures this node's volume now. */
   measure(): DiskStatus | undefined {
     const measured = diskOf(this.#parts.storage, this.stateBytes);
-    const isAtQuota = obstacleOf(this.#parts.machine.durability)?.cause === "quota";
+    const isAtQuota = this.#parts.abilities.state.obstacle()?.cause === "quota";
     const own = measured !== undefined && isAtQuota ? atQuota(measured) : measured;
     this.own = own;
-    const storage: OpenStorage & WithLogHeadroom = this.#parts.storage;
     this.#measuredBytes = this.#writtenBytes;
-    this.#headroom = storage[LOG_HEADROOM]?.() ?? Infinity;
+    this.#headroom = this.#parts.abilities.storage.logHeadroom();
     this.#measureAt = nextMeasurement(own, this.#parts.clock.now());
     return own;
   }
@@ -141,7 +138,7 @@ export class DiskWatch {
 
   /** Returns the outcome of each part of a batch that `logFits` has just measured the disk for, and refused. */
   rationLog(parts: readonly (readonly Proposal[])[]): readonly LogOutcome[] {
-    return rationLog(this.own, this.#headroom, borrowedBytes(this.#parts.machine.durability), parts.map(sizeInLog));
+    return rationLog(this.own, this.#headroom, this.#parts.abilities.state.borrowedBytes(), parts.map(sizeInLog));
   }
 
   /** Whether `entries` fit into the free space that a peer has last reported. */
@@ -182,7 +179,8 @@ export class DiskWatch {
   #deleteFitsHere(bytes: number): boolean {
     const { durability } = this.#parts.machine;
     if (durability === undefined) return true;
-    return !isAmple(this.measure()) && deleteFits(this.own, this.#headroom, borrowedBytes(durability), bytes);
+    return !isAmple(this.measure()) &&
+      deleteFits(this.own, this.#headroom, this.#parts.abilities.state.borrowedBytes(), bytes);
   }
 
   /** Explains a rejection. */
@@ -217,7 +215,9 @@ export class DiskWatch {
   /** The indexes after which members need the log, because they could not take a snapshot instead. */
   neededIndexes(): readonly number[] {
     const { durability } = this.#parts.machine;
-    if (durability === undefined || discardOf(durability) !== undefined || this.#assessed === undefined) return [];
+    if (durability === undefined || this.#parts.abilities.state.discard !== null || this.#assessed === undefined) {
+      return [];
+    }
     return neededWithoutSnapshot(this.#verdict, this.#assessed);
   }
 

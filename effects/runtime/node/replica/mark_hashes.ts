@@ -1,16 +1,10 @@
 // Which marks a node's state machine has, and how their hashes are computed.
 import { crc32 } from "node:zlib";
 import { isDigested, type MarkKind, markKindOf } from "../../../../core/marks/mark.ts";
-import { managedOf } from "../../../machine/managed.ts";
+import { machineAbilities, managedOf } from "../../../machine/abilities.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 
 export type MarkedMachine = Pick<StateMachine<never, never>, "digest" | "durability" | "snapshot">;
-
-/**
- * The key of a flag on raftfold's own machines. Their rules never change, so a replica that differs is damaged, and a
- * majority may overwrite it.
- */
-export const HAS_FIXED_RULES: unique symbol = Symbol("raftfold.hasFixedRules");
 
 /**
  * The kind for the version in force, or null if the machine has no marks. One with `durability` resumes from its own state, and replays no log.
@@ -24,7 +18,7 @@ export function markKindFor(machine: MarkedMachine): MarkKind | null {
 }
 
 export function hasFixedRules(machine: object): boolean {
-  return HAS_FIXED_RULES in machine;
+  return machineAbilities(machine).hasFixedRules;
 }
 
 /** Captures the state before its first `await`. Resolves with null if the state cannot be hashed. */

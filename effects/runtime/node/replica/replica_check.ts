@@ -7,7 +7,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { byIndex, type Comparison, groupsOf, tallyVotes } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
-import { managedOf } from "../../../machine/managed.ts";
+import { managedOf } from "../../../machine/abilities.ts";
 import type { AnyApplier } from "./apply.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { Marks } from "./marks.ts";

@@ -3,11 +3,11 @@
 import type { Entry } from "../../../../core/entry.ts";
 import { type Mark, sharePart } from "../../../../core/marks/mark.ts";
 import { silentLogger } from "../../../base/logging/logger.ts";
-import { beginAt, managedOf } from "../../../machine/managed.ts";
+import { beginAt, managedOf } from "../../../machine/abilities.ts";
 import { ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import { inOtherEnvironment } from "../../../machine/marks/trail_check.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import type { NodeContext } from "../state/engine.ts";
+import { abilitiesOf, type NodeContext } from "../state/engine.ts";
 import { firstSessionLimitsIn } from "../state/switch_entries.ts";
 import { SystemState } from "../state/system_state.ts";
 import { Applier } from "./apply.ts";
@@ -63,6 +63,7 @@ function applyAll(
     // The reducer must not learn of this replay. Replies do not depend on the members.
     const engine = { node, deliver: ignore, step: () => [], wake: ignore, stop: () => resolve(null) };
     const applier = new Applier({
+      abilities: abilitiesOf(twin, storage),
       clock,
       engine,
       logger: silentLogger,

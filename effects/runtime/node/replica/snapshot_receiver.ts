@@ -1,12 +1,11 @@
 // Stores the snapshots that peers send (§7). The transport writes the bytes, and the reducer then decides whether to install one.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import { isDiskFull } from "../../storage/health.ts";
-import type { OpenStorage, SnapshotReceiver } from "../../storage/storage.ts";
+import type { SnapshotReceiver } from "../../storage/storage.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { stopReason } from "../contract/failures.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { DELETE_UNINSTALLED, type WithDeleteUninstalled } from "../../storage/uninstalled_snapshots.ts";
 import type { SnapshotOffers } from "./snapshot_offers.ts";
 import type { SnapshotRoom } from "./snapshot_room.ts";
 
@@ -69,9 +68,8 @@ export class IncomingSnapshots {
   deleteUnlessInstalled(at: EntryId): void {
     const { engine, signal } = this.#parts;
     if (signal.aborted || engine.node.log.snapshot.index === at.index) return;
-    const storage: OpenStorage & WithDeleteUninstalled = this.#parts.storage;
     try {
-      storage[DELETE_UNINSTALLED]?.(at);
+      this.#parts.abilities.storage.deleteUninstalled(at);
     } catch (error) {
       engine.stop(stopReason(error, "Failed"));
     }

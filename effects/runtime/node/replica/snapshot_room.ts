@@ -13,7 +13,6 @@
 import { retryDelayMs } from "../../../../core/disk/retries.ts";
 import { type FailedLoad, missingRoom, neededFreeBytes } from "../../../../core/disk/snapshots.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { discardOf } from "../contract/disk_reserve.ts";
 import type { Durability } from "../../../machine/state_machine.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { AnyApplier } from "./apply.ts";
@@ -142,12 +141,12 @@ export class SnapshotRoom {
 
   /** Starts to delete the outdated state if that is safe and lets the next offer fit. Returns whether it is doing so. */
   #makeRoom(from: NodeId | null, index: number, missingBytes: number): boolean {
-    const { applier, disk, engine: { node: { log } }, logger, machine, runAtRest } = this.#parts;
+    const { applier, disk, engine: { node: { log } }, logger, runAtRest } = this.#parts;
     if (this.#oldState !== "kept") return this.#oldState === "discarding";
-    const discard = discardOf(machine.durability);
+    const { discard } = this.#parts.abilities.state;
     const isOutdated = applier.awaitedIndex > 0;
     // A corrupt state is kept for the operator.
-    if (discard === undefined || (applier.corruption !== null && !isOutdated) || applier.isRestoring) return false;
+    if (discard === null || (applier.corruption !== null && !isOutdated) || applier.isRestoring) return false;
     // The log does not continue from an outdated state, so none of its entries depend on that state.
     const lastIndex = isOutdated ? applier.awaitedIndex - 1 : log.lastIndex;
     if (!disk.discardsStateFor({ from, index, missingBytes, lastIndex })) return false;

@@ -13,7 +13,6 @@ import { isCorruption, isDiskFull } from "../../storage/health.ts";
 import { type SnapshotFile, StorageFailure } from "../../storage/storage.ts";
 import { stopReason } from "../contract/failures.ts";
 import { deleteSnapshot, storedBytes } from "./load_snapshot.ts";
-import { isUnlinked } from "../../../base/disk/unlinked.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
@@ -265,7 +264,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.failure = null;
     const snapshot = applier.corruption === null ? this.#state.describeState() : null;
     if (snapshot === null) return O.none;
-    if (isUnlinked(this.#parts.storage)) { // The attempt would stop the node.
+    if (this.#parts.abilities.storage.isUnlinked()) { // The attempt would stop the node.
       this.failure = "the data directory was deleted or moved";
       this.lackedRoom = true;
       this.#retryAt = clock.now() + NO_ROOM_DELAY_MS;

@@ -4,12 +4,13 @@
 // its first timestamp. This history keeps those facts in memory, from the index at which the state machine started.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, isConfChange } from "../../../../core/entry.ts";
+import { managedOf } from "../../../machine/abilities.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import { switchIn } from "../state/switch_entries.ts";
 import type { ApplyBatch } from "../replica/apply_batch.ts";
 import type { Engine } from "../state/engine.ts";
-import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import type { ManagedMachine } from "../../../machine/managed.ts";
 import type { WatchEvent } from "../contract/raft_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { IndexRing, RING_CAPACITY } from "./index_ring.ts";

@@ -5,7 +5,7 @@ import { type Bytes, NO_BYTES, type Proposal } from "../../../../core/entry.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import type { AppendResult, NodeContext } from "../state/engine.ts";
-import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import type { ManagedMachine } from "../../../machine/managed.ts";
 import type { Batch } from "./forwarded_proposals.ts";
 import { switchesIn } from "../state/switch_entries.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
@@ -65,7 +65,7 @@ export class LeaderBatches<Command, Reply> {
   constructor(parts: LeaderBatchesParts<Command, Reply>, own: OwnOutcomes<Reply>) {
     this.#parts = parts;
     this.#own = own;
-    this.#managed = managedOf(parts.machine);
+    this.#managed = parts.abilities.machine.managed;
   }
 
   get hasReceived(): boolean {

@@ -248,7 +248,7 @@ export class WriteQueue<Command, Reply> {
     const queuedBytes = this.#bytes + this.waiting.bytes - this.waiting.bytesLackingSpace;
     const fits = (use: DiskUse): boolean => disk.fits(use, bytes, queuedBytes);
     if (disk.directory.refusesWrites()) return this.#refuse("DirectoryDeleted", DIRECTORY_REMEDY);
-    if (fits("data") || fits(diskUseIn(machine, command))) return null;
+    if (fits("data") || fits(diskUseIn(machine, this.#parts.abilities.machine, command))) return null;
     return this.#refuse("DiskFull", disk.whyFull());
   }
 

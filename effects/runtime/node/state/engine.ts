@@ -9,13 +9,35 @@ import type { Message, PeerMessage, Ticket } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
+import {
+  type MachineAbilities,
+  machineAbilities,
+  type StateAbilities,
+  stateAbilities,
+} from "../../../machine/abilities.ts";
 import type { Journal } from "../../diagnosis/journal.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
+import { type StorageAbilities, storageAbilities } from "../../storage/abilities.ts";
 import type { Identity, OpenStorage } from "../../storage/storage.ts";
 import type { Events } from "./events.ts";
 import type { RequestOptions, StopReason, WhyRejected } from "../contract/raft_node.ts";
 import type { CompleteSettings } from "../contract/settings.ts";
 import type { SystemState } from "./system_state.ts";
+
+/** What the node's parts have declared at its start (`base/abilities.ts`). */
+export interface Abilities {
+  readonly machine: MachineAbilities;
+  readonly state: StateAbilities;
+  readonly storage: StorageAbilities;
+}
+
+export function abilitiesOf(machine: { readonly durability?: object }, storage: OpenStorage): Abilities {
+  return {
+    machine: machineAbilities(machine),
+    state: stateAbilities(machine.durability),
+    storage: storageAbilities(storage),
+  };
+}
 
 /** The services that all components share. Each component extends this with the earlier components that it uses. */
 export interface NodeContext {
@@ -23,6 +45,7 @@ export interface NodeContext {
   readonly settings: Omit<CompleteSettings<never, never, never, never>, "stateMachine">;
   readonly identity: Identity;
   readonly storage: OpenStorage;
+  readonly abilities: Abilities;
   /** The runtime's own replicated state. */
   readonly system: SystemState;
   readonly clock: Clock;

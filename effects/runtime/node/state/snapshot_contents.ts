@@ -7,7 +7,7 @@
 // ```
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { beginAt } from "../../../machine/managed.ts";
+import { beginAt } from "../../../machine/abilities.ts";
 import type { SystemRecord } from "../../../machine/system_record.ts";
 import { MAX_CHUNK_BYTES } from "../../storage/snapshots/snapshot_format.ts";
 import { type SnapshotFile, StorageFailure } from "../../storage/storage.ts";

@@ -125,7 +125,7 @@ export class StoredSnapshots {
     return O.some(new ShrinkingSnapshot(this, { ...found, name }));
   }
 
-  /** See `DELETE_UNINSTALLED`. */
+  /** See `StorageAbilities`. */
   deleteUninstalled(at: EntryId): void {
     const found = this.#all.get(key(at));
     if (found === undefined || !this.#uninstalled.has(found)) return;

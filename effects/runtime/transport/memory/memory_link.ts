@@ -9,8 +9,8 @@ import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { decodePeerMessage, writeMessage, Writer } from "../../../wire/mod.ts";
+import { connectionAbilities } from "../abilities.ts";
 import { checkMessage } from "../check_message.ts";
-import { redialMs } from "../connection_watcher.ts";
 import { HeartbeatEcho } from "../heartbeat_echo.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import type { Counters, LinkState, Reachability } from "../peer_state.ts";
@@ -236,7 +236,7 @@ export class MemoryLink implements LinkState {
     if (this.#isClosed) return; // The handshake runs the node's code, which may have closed this link.
     if (E.isLeft(refusal)) {
       this.refusal = refusal.left;
-      return this.#retryAfter(redialMs(from.handler, id, REFUSED_RETRY_MS));
+      return this.#retryAfter(Math.min(REFUSED_RETRY_MS, connectionAbilities(from.handler).maxRedialMs(id)));
     }
     this.#target = target;
     this.#requests = new PendingPeerRequests();

@@ -1,7 +1,7 @@
 // Decides whether the process behind a closed inbound connection has ended. The close alone proves nothing, because a
 // proxy may have reset the connection. The proof is a new connection that is refused, or that another process answers.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { ConnectionWatcher } from "../connection_watcher.ts";
+import type { ConnectionWatcher } from "../abilities.ts";
 import type { Introduction } from "./handshake.ts";
 
 export class ExitWatch {

@@ -8,7 +8,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
-import { redialMs } from "../connection_watcher.ts";
+import { connectionAbilities } from "../abilities.ts";
 import type { Count, LinkState } from "../peer_state.ts";
 import { decodeRefusal, DISCOVERING } from "../refusal.ts";
 import type { WhyUnsent } from "../transport.ts";
@@ -207,7 +207,8 @@ export class Link implements LinkState {
   #connectLater(maxMs: number): void {
     const { handler, local: { clock } } = this.#context;
     this.#dial = O.none;
-    this.#retry = O.some(clock.after(this.#backoff.next(redialMs(handler, this.id, maxMs)), () => this.#connect()));
+    const limitMs = Math.min(maxMs, connectionAbilities(handler).maxRedialMs(this.id));
+    this.#retry = O.some(clock.after(this.#backoff.next(limitMs), () => this.#connect()));
   }
 
   #cancelRetry(): void {

@@ -5,7 +5,7 @@
 // answer on a new connection.
 import * as E from "fp-ts/lib/Either.js";
 import { wait } from "../../../base/clock/clock.ts";
-import type { NodeLimits } from "../connection_watcher.ts";
+import type { NodeLimits } from "../abilities.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { PROBE_REFUSED } from "../refusal.ts";
 import type { DialTarget } from "./dialed_connection.ts";

@@ -11,7 +11,7 @@ import { decodeOrThrow, type OptionTable } from "../../../base/options/decode.ts
 import { BOOLEAN, DURATION, limitsOf, required, SIGNAL, STRING } from "../../../base/options/types.ts";
 import type { Address } from "../../storage/storage.ts";
 import { type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
-import { limitsFor } from "../connection_watcher.ts";
+import { limitsFor } from "../abilities.ts";
 import type { TransportLimits } from "../limits.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { TLS_FILES, type TlsFiles } from "../tls/credentials.ts";

@@ -7,7 +7,7 @@ import { limitRecentRepeats } from "../../../base/logging/repeats.ts";
 import { randomName } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { FORMATS } from "../../../wire/version.ts";
-import { type ConnectionWatcher, WATCH_CONNECTIONS, type WatchingHandler } from "../connection_watcher.ts";
+import { connectionAbilities, type ConnectionWatcher } from "../abilities.ts";
 import { Counters, Reachability } from "../peer_state.ts";
 import type { TransportLimits } from "../limits.ts";
 import type { LocalNode, TransportHandler } from "../transport.ts";
@@ -37,9 +37,9 @@ export interface TransportContext {
 const REPEAT_MS = 600_000;
 
 /** Creates a context. The address is filled in once the listener is bound. */
-export function newContext(local: LocalNode, handler: WatchingHandler, limits: TransportLimits): TransportContext {
+export function newContext(local: LocalNode, handler: TransportHandler, limits: TransportLimits): TransportContext {
   const { clock, logger } = local;
-  const watcher = handler[WATCH_CONNECTIONS]?.();
+  const watcher = connectionAbilities(handler).watch();
   return {
     local,
     handler,

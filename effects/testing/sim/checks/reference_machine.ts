@@ -4,7 +4,7 @@
 // A read that overlapped an `apply` may have seen any state from `seen.from` to `seen.to` commands. It is compared with
 // each of those states in turn, and fails only if none matches.
 import { groupBy } from "../../../base/group_by.ts";
-import { beginAt, managedOf } from "../../../machine/managed.ts";
+import { beginAt, managedOf } from "../../../machine/abilities.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { describeOperation } from "./order.ts";

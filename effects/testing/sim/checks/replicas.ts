@@ -1,10 +1,11 @@
 // Instruments every node's state machine to observe commands, replies and query answers. Each command carries the number of its
 // client operation (`operation_numbers.ts`), and each snapshot the number of commands that it contains.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import { ABILITIES } from "../../../base/abilities.ts";
+import { machineAbilities, PLAIN_MACHINE } from "../../../machine/abilities.ts";
+import type { ManagedMachine } from "../../../machine/managed.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { HAS_FIXED_RULES, hasFixedRules } from "../../../runtime/node/replica/mark_hashes.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { untagCommand } from "./tagged_command.ts";
@@ -114,7 +115,8 @@ export class Replicas<Command, Reply, Query, Answer> {
       time: null,
     };
     this.#newest.set(id, replica);
-    const managed = managedOf(machine);
+    const abilities = machineAbilities(machine);
+    const { managed } = abilities;
     return {
       codec: { command: this.#numbers.codecFor(id, machine.codec.command), reply: machine.codec.reply },
       apply: (batch) => this.#paused?.then(() => this.#apply(id, replica, batch)) ?? this.#apply(id, replica, batch),
@@ -127,8 +129,11 @@ export class Replicas<Command, Reply, Query, Answer> {
       mayGrow: machine.mayGrow?.bind(machine),
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
-      ...hasFixedRules(machine) && { [HAS_FIXED_RULES]: true },
-      [MANAGED]: managed === null ? undefined : this.#watchManaged(id, replica, managed),
+      [ABILITIES]: {
+        ...abilities,
+        managed: managed && this.#watchManaged(id, replica, managed),
+        diskUseOf: PLAIN_MACHINE.diskUseOf,
+      },
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
         this.#noteDeadline(replica, due);
@@ -145,7 +150,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     const { versions } = managed;
     return overriding(managed, {
       // The machine must see the program's wrapper, and not those of the simulator.
-      whyUnusable: () => managed.whyUnusable(replica.machine),
+      adopt: () => managed.adopt(replica.machine),
       // A node that holds a command back copies it, which would lose its operation number.
       copy: (value) => this.#numbers.has(value) ? value : managed.copy(value),
       versions: versions && overriding(versions, {

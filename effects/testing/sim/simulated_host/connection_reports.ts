@@ -4,11 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { Random } from "../../../base/random/random.ts";
-import {
-  type ConnectionWatcher,
-  WATCH_CONNECTIONS,
-  type WatchingHandler,
-} from "../../../runtime/transport/connection_watcher.ts";
+import { connectionAbilities, type ConnectionWatcher } from "../../../runtime/transport/abilities.ts";
 import type { Transport } from "../../../runtime/transport/transport.ts";
 
 /** The delay of a late report reaches past the next election and the restart of the process. */
@@ -29,8 +25,8 @@ export class ConnectionReports {
   /** Returns a transport whose node receives reports, and is reported to the others when the transport closes. */
   wrap(transport: Transport): Transport {
     return {
-      open: async (local, handler: WatchingHandler) => {
-        const watcher = handler[WATCH_CONNECTIONS]?.();
+      open: async (local, handler) => {
+        const watcher = connectionAbilities(handler).watch();
         const opened = await transport.open(local, handler);
         if (E.isLeft(opened) || watcher === undefined) return opened;
         const close = opened.right.close.bind(opened.right);

@@ -1,24 +1,23 @@
 // Simulates rolling upgrades of a state machine with versions (`defineMachine`). The application provides only its newest
 // release, so these wrappers derive the others from it: an earlier release, and a build whose migration fails.
-import { type MachineVersions, MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import { ABILITIES } from "../../../base/abilities.ts";
+import { machineAbilities, managedOf } from "../../../machine/abilities.ts";
+import type { MachineVersions, ManagedMachine } from "../../../machine/managed.ts";
 import { missingVersion } from "../../../machine/versions/chain.ts";
 import { overriding } from "../overriding.ts";
 
 /** The machine as it was when `release` was its newest version. A machine without versions is returned as it is. */
-export function asOfRelease<Machine extends { readonly [MANAGED]?: ManagedMachine }>(
+export function asOfRelease<Machine extends object>(
   machine: Machine,
   release: number,
 ): Machine {
   const managed = managedOf(machine);
   if (managed === null || managed.versions === null) return machine;
-  return overriding(
-    machine,
-    { [MANAGED]: withoutLaterVersions(machine, managed, managed.versions, release) } as Partial<Machine>,
-  );
+  return managedBy(machine, withoutLaterVersions(machine, managed, managed.versions, release));
 }
 
 /** A build of the same release whose `migrate` throws. */
-export function withFaultyMigrate<Machine extends { readonly [MANAGED]?: ManagedMachine }>(machine: Machine): Machine {
+export function withFaultyMigrate<Machine extends object>(machine: Machine): Machine {
   const managed = managedOf(machine);
   const versions = managed?.versions ?? null;
   if (managed === null || versions === null) return machine;
@@ -28,7 +27,11 @@ export function withFaultyMigrate<Machine extends { readonly [MANAGED]?: Managed
     trySwitch: fail,
     switchTo: (change, entry) => change.to === versions.all.at(-1) ? fail() : versions.switchTo(change, entry),
   });
-  return overriding(machine, { [MANAGED]: overriding(managed, { versions: faulty }) } as Partial<Machine>);
+  return managedBy(machine, overriding(managed, { versions: faulty }));
+}
+
+function managedBy<Machine extends object>(machine: Machine, managed: ManagedMachine): Machine {
+  return overriding(machine, { [ABILITIES]: { ...machineAbilities(machine), managed } } as object);
 }
 
 /** Hides the versions after `release`. */
@@ -43,7 +46,7 @@ function withoutLaterVersions(
     if (version > release) throw missingVersion(version, all);
   };
   return overriding(managed, {
-    whyUnusable: () => managed.whyUnusable(machine),
+    adopt: () => managed.adopt(machine),
     begin(origin) {
       requireKnown(origin.machineVersion ?? 0);
       managed.begin(origin);

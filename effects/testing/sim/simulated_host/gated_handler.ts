@@ -2,15 +2,14 @@
 // is paused.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import { ABILITIES } from "../../../base/abilities.ts";
 import {
-  MAX_REDIAL_MS,
-  MIN_SILENCE_MS,
-  redialMs,
-  WATCH_CONNECTIONS,
-  type WatchingHandler,
-} from "../../../runtime/transport/connection_watcher.ts";
+  connectionAbilities,
+  type ConnectionWatcher,
+  type DeclaringHandler,
+} from "../../../runtime/transport/abilities.ts";
 import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
-import type { OpenTransport } from "../../../runtime/transport/transport.ts";
+import type { OpenTransport, TransportHandler } from "../../../runtime/transport/transport.ts";
 import type { Gate } from "./gate.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 
@@ -24,26 +23,26 @@ export interface TrafficHooks {
 
 /** Delays each call of `handler` while the process is paused, and drops it once the process is dead. */
 export function gatedHandler(
-  handler: WatchingHandler,
+  handler: TransportHandler,
   gate: Gate,
   isDead: () => boolean,
   { accused, arrived }: TrafficHooks,
-): WatchingHandler {
+): DeclaringHandler {
   const whileAlive = (work: () => void): void =>
     gate.pass(() => {
       if (!isDead()) work();
     });
+  const abilities = connectionAbilities(handler);
+  const watch = (): ConnectionWatcher | undefined => {
+    const watcher = abilities.watch();
+    return watcher && {
+      closed: (peer) => whileAlive(() => watcher.closed(peer)),
+      exited: (peer) => whileAlive(() => watcher.exited(peer)),
+      outboundClosed: (peer) => whileAlive(() => watcher.outboundClosed(peer)),
+    };
+  };
   return {
-    [WATCH_CONNECTIONS]: () => {
-      const watcher = handler[WATCH_CONNECTIONS]?.();
-      return watcher && {
-        closed: (peer) => whileAlive(() => watcher.closed(peer)),
-        exited: (peer) => whileAlive(() => watcher.exited(peer)),
-        outboundClosed: (peer) => whileAlive(() => watcher.outboundClosed(peer)),
-      };
-    },
-    [MAX_REDIAL_MS]: (peer) => redialMs(handler, peer, Infinity),
-    [MIN_SILENCE_MS]: handler[MIN_SILENCE_MS],
+    [ABILITIES]: { ...abilities, watch },
     admit: (peer) => {
       if (isDead()) return E.left("The node is down.");
       const admitted = handler.admit(peer);

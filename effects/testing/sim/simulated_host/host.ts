@@ -4,7 +4,7 @@ import type { Log } from "../../../../core/log.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { LogFields, Logger } from "../../../base/logging/logger.ts";
-import { managedOf } from "../../../machine/managed.ts";
+import { managedOf } from "../../../machine/abilities.ts";
 import { StartFailure } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { MIGRATION_CRASHED, MIGRATION_FAILED } from "../../../runtime/node/releases/trials.ts";

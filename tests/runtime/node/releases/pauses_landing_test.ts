@@ -1,6 +1,6 @@
 // Work on a large state pauses a node for seconds. Such a pause must be as short as possible, and must not cost the leader.
 import { assertEquals, assertGreaterOrEqual, assertLess } from "@std/assert";
-import { managedOf } from "../../../../effects/machine/managed.ts";
+import { managedOf } from "../../../../effects/machine/abilities.ts";
 import * as raft from "../../../../effects/mod.ts";
 import { IDS } from "../replica/marks/service.ts";
 import { Billing, CHARGE, migrate, PLAIN, RULES } from "./billing.ts";

@@ -1,12 +1,13 @@
 import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
 import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
+import { ABILITIES } from "../../../../effects/base/abilities.ts";
+import { type MachineAbilities, PLAIN_MACHINE } from "../../../../effects/machine/abilities.ts";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { StateCorruption } from "../../../../effects/machine/state_machine.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
-import { HAS_FIXED_RULES } from "../../../../effects/runtime/node/replica/mark_hashes.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
 import { StorageFailure } from "../../../../effects/runtime/storage/storage.ts";
 import { left, right } from "../../../support/either.ts";
@@ -19,7 +20,7 @@ const MARKER = 7654321;
 
 /** Like RaftKV, it has no marks, and is repaired by a majority. */
 class VerifyingCounter extends Counter {
-  readonly [HAS_FIXED_RULES] = true;
+  readonly [ABILITIES]: MachineAbilities = { ...PLAIN_MACHINE, hasFixedRules: true };
   isCorrupt = false;
   digest(): string {
     return String(this.query());

@@ -1,7 +1,8 @@
 // A durable counter that uses its disk as a database does: its state is larger than its snapshot, and a restore builds
 // the new state beside the old one.
+import { ABILITIES } from "../../../../effects/base/abilities.ts";
 import type { MemoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
-import { DISCARD_STATE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
+import { PLAIN_STATE } from "../../../../effects/machine/abilities.ts";
 import type {
   Batch,
   Durability,
@@ -53,7 +54,7 @@ export class PagedCounter implements StateMachine<number, number, null, number> 
       durable: () => this.stored.index,
       sync: () => Promise.resolve(this.stored.index),
       size: () => this.#bytes,
-      ...layout.isDiscardable && { [DISCARD_STATE]: discard },
+      ...layout.isDiscardable && { [ABILITIES]: { ...PLAIN_STATE, discard } },
     };
   }
 

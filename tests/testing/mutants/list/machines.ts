@@ -40,8 +40,8 @@ export const MACHINES: readonly Mutant[] = [
     name: "simulator-drops-marks",
     description: "The simulator's wrapper of a machine hides its hash, so no mark is compared.",
     file: "effects/testing/sim/checks/replicas.ts",
-    find: "[MANAGED]: managed === null ?",
-    replace: "[MANAGED]: managed === null || managed.versions === null ?",
+    find: "managed: managed && this.#watchManaged(",
+    replace: "managed: managed?.versions == null ? null : this.#watchManaged(",
     ...caughtInMarks("simulate compares marks", "simulation"),
   },
   {

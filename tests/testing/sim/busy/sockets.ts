@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../../../effects/base/clock/clock.ts";
 import type { Address } from "../../../../effects/runtime/storage/storage.ts";
-import { limitsFor } from "../../../../effects/runtime/transport/connection_watcher.ts";
+import { limitsFor } from "../../../../effects/runtime/transport/abilities.ts";
 import { OpenTcpTransport } from "../../../../effects/runtime/transport/tcp/open_tcp_transport.ts";
 import type { Listener, Network, Socket } from "../../../../effects/runtime/transport/tcp/socket.ts";
 import { newContext } from "../../../../effects/runtime/transport/tcp/transport_context.ts";

@@ -1,6 +1,7 @@
 // Gives a durable state machine a state that takes over half of a volume, so that no snapshot fits beside it.
 import type { Bytes } from "../../../../core/entry.ts";
-import { DISCARD_STATE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
+import { ABILITIES } from "../../../../effects/base/abilities.ts";
+import { PLAIN_STATE } from "../../../../effects/machine/abilities.ts";
 import type { StateMachine } from "../../../../effects/machine/state_machine.ts";
 import type { AppHost } from "../../../../effects/testing/sim/simulated_host/host.ts";
 import { VOLUME_BYTES } from "../../../../effects/testing/sim/simulated_host/inspect.ts";
@@ -16,7 +17,11 @@ export function withLargeState<C, R, Q, A>(
     host.limitDisk((host.disk.space?.("")?.freeBytes ?? Infinity) + size - bytes);
     size = bytes;
   };
-  const durability = { ...machine.durability!, size: () => size, [DISCARD_STATE]: () => Promise.resolve(resize(0)) };
+  const durability = {
+    ...machine.durability!,
+    size: () => size,
+    [ABILITIES]: { ...PLAIN_STATE, discard: () => Promise.resolve(resize(0)) },
+  };
   return {
     ...machine,
     durability,

@@ -2,7 +2,9 @@
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import { MANAGED, type ManagedMachine } from "../../../../../effects/machine/managed.ts";
+import { ABILITIES } from "../../../../../effects/base/abilities.ts";
+import { PLAIN_MACHINE } from "../../../../../effects/machine/abilities.ts";
+import type { ManagedMachine } from "../../../../../effects/machine/managed.ts";
 import * as raft from "../../../../../effects/mod.ts";
 import { fee, IDS, Service } from "./service.ts";
 
@@ -29,6 +31,8 @@ class Bank extends Service {
       database.index = index;
     };
     const managed: ManagedMachine = {
+      adopt() {},
+      maxBatchCommands: Infinity,
       whyUnusable: () => null,
       begin() {},
       attach() {},
@@ -39,7 +43,7 @@ class Bank extends Service {
       versions: null,
     };
     const stateMachine: raft.StateMachine<unknown, unknown> = {
-      [MANAGED]: managed,
+      [ABILITIES]: { ...PLAIN_MACHINE, managed, hasOwnDigest: true },
       codec: { command: json, reply: json },
       apply(batch) {
         effects = batch.commands.map((amount) => Number(amount) + extra);

@@ -5,8 +5,8 @@ import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { isDeepStrictEqual } from "node:util";
 import type { MarkKind } from "../../../../../core/marks/mark.ts";
+import { managedOf } from "../../../../../effects/machine/abilities.ts";
 import * as raft from "../../../../../effects/mod.ts";
-import { managedOf } from "../../../../../effects/machine/managed.ts";
 import { right } from "../../../../support/either.ts";
 import { type Machine, type Options, PERIOD_MS, Service, type State, STATE_CODEC } from "./service.ts";
 

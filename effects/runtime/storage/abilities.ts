@@ -1,0 +1,47 @@
+// What a storage offers its node beyond `Storage` and `OpenStorage` (`base/abilities.ts`). Only `fileStorage` declares any.
+import type { EntryId } from "../../../core/entry.ts";
+import { declaredBy } from "../../base/abilities.ts";
+import type { AsidePlan } from "./set_aside.ts";
+import type { OpenStorage, Storage } from "./storage.ts";
+
+/** Those of an open storage. */
+export interface StorageAbilities {
+  readonly of: "storage";
+  /** Whether the next start is known not to find the log. */
+  isUnlinked(): boolean;
+  /**
+   * The names of the deleted files that the next start would need. Throws a `StorageFailure` if another process has written
+   * to the log.
+   */
+  missingFiles(): readonly string[];
+  /** The bytes that are preallocated for the log, which a full volume does not show as free. */
+  logHeadroom(): number;
+  /**
+   * Deletes the snapshot at `at` if it came from a leader, and no `write` has installed it. `keepSnapshots` cannot do that,
+   * because the storage does not know whether the snapshot is about to be installed.
+   */
+  deleteUninstalled(at: EntryId): void;
+}
+
+const PLAIN_STORAGE: StorageAbilities = {
+  of: "storage",
+  isUnlinked: () => false,
+  missingFiles: () => [],
+  logHeadroom: () => Infinity,
+  deleteUninstalled: () => {},
+};
+
+export function storageAbilities(storage: OpenStorage): StorageAbilities {
+  return declaredBy(storage, PLAIN_STORAGE);
+}
+
+/** Those of a storage while it is closed. */
+export interface DirectoryAbilities {
+  readonly of: "directory";
+  /** Replaces the log by a new one, and keeps the former files. Null if the storage cannot start over. */
+  readonly setAside: ((plan: AsidePlan) => Promise<void>) | null;
+}
+
+export function directoryAbilities(storage: Storage): DirectoryAbilities {
+  return declaredBy<DirectoryAbilities>(storage, { of: "directory", setAside: null });
+}
