@@ -271,14 +271,40 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
     assert.throws(() => sql.run("insert into notes (rowid) values (1)"), { code: "SQLITE_CONSTRAINT_PRIMARYKEY" });
   },
 
-  "text is read exactly, and a row keeps every column"() {
-    const { sql } = testSqliteMachine(scripted("create table a (id integer primary key, text)"));
-    const texts = ["a\0b", "\0", "é\ud800😀", "\ufffd", "한글", "\u0001"];
-    const insert = "insert into a select key, value from json_each(?) returning text || '' as t, *;";
-    assert.deepEqual(sql.arrays(insert, JSON.stringify(texts)), texts.map((text, id) => [text, id, text]));
-    assert.deepEqual(sql.arrays("select text from a order by id desc -- the last").flat(), texts.toReversed());
+  "text is read exactly, or is not stored"() {
+    const { sql } = testSqliteMachine(scripted(`create table a (id integer primary key, text);
+      create table b (json, text as (json ->> '$')); create virtual table c using fts5(text); create table d (text);
+      create table e (json); create trigger f after insert on e begin insert into d values (json_extract(new.json, '$')); end`));
+    const odd = ["a\0b", "\0", "é\ud800😀", "\udc00"];
+    const texts = [...odd, "\ufffd", "한글 \ufffd", "\u0001"];
+    assert.deepEqual(
+      sql.arrays("select value from json_each(?) order by key -- all", JSON.stringify(texts)).flat(),
+      texts,
+    );
+    for (const text of texts) {
+      const json = JSON.stringify(text);
+      const returned = sql.arrays("insert into b values (?1) returning ?1 ->> '$' as t, *;", json);
+      assert.deepEqual(returned, [[text, json, text]]);
+      sql.run("insert into c values (? ->> '$')", json);
+      sql.run("insert into e values (?)", json);
+      const stores = [
+        () => assert.deepEqual(sql.all("insert into a (text) select value from json_each(?)", `[${json}]`), []),
+        () => assert.equal(sql.run("insert into a (text) select text from b where json = ?", json), 1),
+        () => assert.deepEqual(sql.arrays("replace into a values (1, ? ->> '$') returning *", json), [[1, text]]),
+      ];
+      for (const store of stores) odd.includes(text) ? assert.throws(store, /column text must not get/) : store();
+    }
+    for (const table of ["b", "c", "d"]) {
+      assert.deepEqual(sql.arrays(`select text from ${table} order by rowid`).flat(), texts);
+    }
+    assert.deepEqual(sql.arrays("select text from a where 0 union all select 'a' || x'00'"), [["a\0"]]);
+    assert.throws(() => sql.run("update a set text = char(0)"), { code: "SQL_REFUSED" });
+  },
+
+  "a row keeps every column"() {
+    const { sql } = testSqliteMachine(scripted("create table a (id, text); insert into a values (1, 2)"));
     assert.throws(() => sql.get("select * from a, a as b"), { code: "SQL_REFUSED", message: /two columns named id/ });
-    assert.equal(sql.arrays("select * from a, a as b").length, 36);
+    assert.equal(sql.arrays("select * from a, a as b")[0].length, 4);
     const row = sql.get("select 1 as a, null as __proto__, 2 as b");
     assert.deepEqual(Object.entries(row!), [["a", 1], ["__proto__", null], ["b", 2]]);
   },

@@ -5,7 +5,7 @@ import { reasonOf } from "../../../base/reason.ts";
 import { Catalog } from "./catalog.ts";
 import { type Edition, FIRST_EDITION, readEdition } from "./edition.ts";
 import { corruption, localFailure, refusal, REFUSED, sharedErrorOf, type SqlError } from "./errors.ts";
-import { unescapeText, withEscapedText } from "./exact_text.ts";
+import { REFUSE_ODD_TEXT, refuseOddText, withTextChecks } from "./exact_text.ts";
 import { useLogTime } from "./log_time.ts";
 import { CODES, current, withExactArrays } from "./node_sqlite.ts";
 import { addReportFunctions } from "./report_functions.ts";
@@ -13,7 +13,7 @@ import { describeExhausted, isNearLastRowid, RowidWatch } from "./rowids.ts";
 import { describeCompileError, Inspection, type Objections, type StatementKind } from "./rules.ts";
 import type { Place } from "./text_rules.ts";
 import { ValueHash } from "./value_hash.ts";
-import { beforeNul, fromStored, type SqlParameter, type SqlRow, type SqlValue, toBound, toRow } from "./values.ts";
+import { fromStored, type SqlParameter, type SqlRow, type SqlValue, toBound, toRow } from "./values.ts";
 
 /**
  * Runs one statement, with a value for each `?`. Statements are cached by their text, so never put values into it. The type
@@ -45,7 +45,8 @@ export interface Prepared {
   readonly columns: readonly string[];
   /** The tables whose rows it changes. */
   readonly written: ReadonlySet<string>;
-  readonly readText: (text: string) => string;
+  /** Whether each row has one more value than `columns`, which checks the stored text. */
+  readonly hasTextCheck: boolean;
   readonly objections: Objections;
   /** Why a row cannot be an object, or null. */
   readonly ambiguity: string | null;
@@ -116,12 +117,7 @@ export class Connection {
       this.#objects(this.prepare(text), values, "first")[0] as Row | undefined,
     all: <Row>(text: string, ...values: readonly SqlParameter[]) =>
       this.#objects(this.prepare(text), values, "all") as Row[],
-    arrays: (text, ...values) => {
-      const prepared = this.prepare(text);
-      return this.#execute(prepared, values, "all").map((row) =>
-        row.map((value) => fromStored(value, prepared.readText))
-      );
-    },
+    arrays: (text, ...values) => this.#execute(this.prepare(text), values, "all").map((row) => row.map(fromStored)),
   };
 
   /**
@@ -133,6 +129,7 @@ export class Connection {
     this.#isSchemaIntact = isSchemaIntact;
     current(database).limits.length = MAX_VALUE_BYTES;
     useLogTime(this);
+    this.define(REFUSE_ODD_TEXT, refuseOddText);
     this.#rowids = new RowidWatch(this);
     // A denial would have a result code of its own, so the statement is compiled, and then never run.
     current(database).setAuthorizer((...action) => {
@@ -298,12 +295,13 @@ export class Connection {
 
   #prepared(text: string, compiled: StatementSync, inspection: Inspection, place: Place): Prepared {
     const { catalog } = this;
-    const { inserted, kind, parameters, verb, written } = inspection;
-    const columns = compiled.columns().map(({ name }) => name);
-    // `ALTER TABLE` may have the columns of an internal query.
-    const hasRows = columns.length > 0 && kind !== "schema" && verb !== "explain";
-    const escapesText = hasRows && (this.edition !== FIRST_EDITION || place === "report");
-    const statement = escapesText ? this.database.prepare(withEscapedText(text, columns)) : compiled;
+    const { inserted, kind, parameters, written } = inspection;
+    const results = compiled.columns();
+    const columns = results.map(({ name }) => name);
+    const checks = this.edition === FIRST_EDITION && place !== "report"
+      ? null
+      : inspection.textChecks(catalog, results);
+    const statement = checks === null ? compiled : this.database.prepare(withTextChecks(text, checks));
     // A migration may need several statements to free an exhausted table, and is checked at its end.
     const checked = this.edition === FIRST_EDITION || place === "migration" ? inserted : written;
     const query = kind === "schema" ? null : this.#rowids.queryFor(checked);
@@ -315,7 +313,7 @@ export class Connection {
       columns,
       written,
       inserted,
-      readText: escapesText ? unescapeText : beforeNul,
+      hasTextCheck: checks !== null && checks.stored.length > 0,
       objections: inspection.objections(catalog),
       ambiguity: whyAmbiguous(columns),
       exhaustionCheck: query === null ? null : withExactArrays(this.own(query)),
@@ -345,10 +343,10 @@ export class Connection {
   }
 
   #objects(prepared: Prepared, values: readonly unknown[], wanted: WantedRows): SqlRow[] {
-    const { ambiguity, columns, readText } = prepared;
+    const { ambiguity, columns } = prepared;
     this.objectTo(ambiguity);
     const rows = this.#execute(prepared, values, wanted);
-    return (wanted === "first" && rows.length > 1 ? [rows[0]] : rows).map((row) => toRow(columns, row, readText));
+    return (wanted === "first" && rows.length > 1 ? [rows[0]] : rows).map((row) => toRow(columns, row));
   }
 
   #execute(prepared: Prepared, values: readonly unknown[], wanted: WantedRows): SqlValue[][] {
@@ -385,17 +383,19 @@ export class Connection {
     return this.#rowids.guarded(inserted, () => this.#change(prepared, bound));
   }
 
-  #change({ columns, kind, statement }: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
+  #change({ columns, hasTextCheck, kind, statement }: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
     // SQLite checks foreign keys at the end of a statement, so one with RETURNING must be read to its end.
-    const rows = columns.length === 0 ? NO_ROWS : read(statement, bound, "all");
-    const changes = columns.length === 0 ? Number(statement.run(...bound).changes) : rows.length;
+    const hasRows = columns.length > 0 || hasTextCheck;
+    const rows = hasRows ? read(statement, bound, "all") : NO_ROWS;
+    const changes = hasRows ? rows.length : Number(statement.run(...bound).changes);
+    if (hasTextCheck) { for (const row of rows) row.pop(); }
     // The text is left out, because an upgrade of an ORM may change it.
     for (const value of bound) this.effect.add(value);
     this.effect.word(changes);
     this.#changes = changes;
     if (kind === "delete") this.rows.deleted += changes;
     else this.rows.written += changes;
-    return rows;
+    return columns.length > 0 ? rows : NO_ROWS;
   }
 
   /** Returns an error that every node gets alike. Throws any other, as the connection's failure. */

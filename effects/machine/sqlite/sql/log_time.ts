@@ -3,7 +3,7 @@ import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { isInstance } from "../../../base/realm.ts";
 import { refusal } from "./errors.ts";
 import { whyDateFormatIsRefused, whyModifierIsRefused, whyTimeIsRefused } from "./portability.ts";
-import { beforeNul, type SqlValue } from "./values.ts";
+import type { SqlValue } from "./values.ts";
 
 export const DATE_FUNCTIONS: readonly string[] = [
   "date",
@@ -65,7 +65,7 @@ function withLogTime(name: string, given: readonly SqlValue[], caller: Caller): 
     const text = textOf(value).toLowerCase();
     if (ZONE_MODIFIERS.includes(text)) throw zoneRefusal();
     // SQLite ignores what follows a NUL.
-    const word = beforeNul(text);
+    const word = text.split("\0", 1)[0];
     if (ZONE_MODIFIERS.includes(word)) caller.objectTo(zoneRefusal().message);
     if (caller.mayStore) caller.objectTo(isTime ? whyTimeIsRefused(word) : whyModifierIsRefused(word));
     if (word === "now") return [now()];

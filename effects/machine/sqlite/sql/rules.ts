@@ -1,9 +1,11 @@
 // Decides which SQL a replicated database allows. It must give the same result on every node, in every supported runtime, and
 // must not affect the transaction that commands share. A node refuses a statement by the same list as its peers, so a later
 // release may change a list only with a new edition (`edition.ts`).
+import type { StatementColumnMetadata } from "node:sqlite";
 import { type Catalog, lowerName } from "./catalog.ts";
 import { OWN_PREFIX } from "./edition.ts";
 import { refusal } from "./errors.ts";
+import { computesText, type TextChecks } from "./exact_text.ts";
 import { DATE_FUNCTIONS, DATE_KEYWORDS } from "./log_time.ts";
 import { type Authorized, CODES } from "./node_sqlite.ts";
 import { whyFormatIsRefused, whyHiddenColumnIsRefused, whyRankIsRefused, whySnippetIsRefused } from "./portability.ts";
@@ -83,6 +85,13 @@ export interface Objections {
   readonly ifStored: string | null;
 }
 
+/** The table into which a statement itself inserts, or which it updates. */
+interface Target {
+  readonly table: string;
+  readonly isInsert: boolean;
+  readonly updated: string[];
+}
+
 /** Checks one statement: first its text, and then each action that SQLite reports while it compiles the statement. */
 export class Inspection {
   readonly parameters: number;
@@ -102,6 +111,7 @@ export class Inspection {
   readonly #functions = new Set<string>();
   /** The columns that it reads, by table. */
   readonly #read = new Map<string, Set<string>>();
+  #target: Target | null = null;
   /** The views and triggers that it uses. */
   readonly #inner = new Set<string>();
 
@@ -137,6 +147,8 @@ export class Inspection {
     if (this.#hasInternalActions) return;
     if (isWrite || action === CODES.SQLITE_DELETE) this.written.add(table);
     if (action === CODES.SQLITE_INSERT) this.inserted.add(table);
+    if (isWrite && inner === null) this.#target ??= { table, isInsert: action === CODES.SQLITE_INSERT, updated: [] };
+    if (action === CODES.SQLITE_UPDATE && table === this.#target?.table) this.#target.updated.push(second ?? "");
     if (inner !== null) this.#inner.add(lowerName(inner));
     if (action === CODES.SQLITE_FUNCTION) this.#functions.add(name);
     if (action === CODES.SQLITE_READ) this.#read.set(table, (this.#read.get(table) ?? new Set<string>()).add(name));
@@ -144,17 +156,41 @@ export class Inspection {
 
   /** Call after the statement has been compiled. */
   objections(catalog: Catalog): Objections {
-    const definitions = [...this.#inner].flatMap((name) => catalog.definitionsOf(name));
-    const sources = [
-      { text: this.#text, tokens: this.#tokens },
-      ...definitions.map((text) => ({ text, tokens: tokenize(text) })),
-    ];
+    const sources = this.#sources(catalog);
     const find = (why: (tokens: readonly Token[], text: string) => string | null): string | null =>
       sources.map(({ text, tokens }) => why(tokens, text)).find((problem) => problem !== null) ?? null;
     return {
       always: this.#text.isWellFormed() ? find((tokens) => this.#whyJoinIsRefused(tokens)) : HALF_OF_PAIR,
       ifStored: find((tokens, text) => this.#whyNotPortable(tokens, text, catalog)),
     };
+  }
+
+  /** Call after the statement has been compiled. Returns null if it can neither return nor store an odd text. */
+  textChecks(catalog: Catalog, results: readonly StatementColumnMetadata[]): TextChecks | null {
+    if (this.kind === "schema" || this.verb === "explain") return null;
+    const tokens = this.#sources(catalog).flatMap(({ tokens }) => tokens);
+    const readsUnchecked = [...this.#read.keys()].some((table) =>
+      catalog.tables.includes(table) && !catalog.hasCheckedText(table)
+    );
+    if (!readsUnchecked && !computesText(tokens)) return null;
+    // SQLite names the origin of a column in only one part of a compound query.
+    const isCompound = tokens.some(({ text }) => ["union", "intersect", "except"].includes(text));
+    const isEscaped = results.map(({ table }) =>
+      isCompound || table === null || !catalog.hasCheckedText(lowerName(table))
+    );
+    const target = this.#target;
+    const stored = target === null || !catalog.hasCheckedText(target.table) ? [] : storedColumns(catalog, target);
+    if (stored.length === 0 && !isEscaped.includes(true)) return null;
+    return { columns: results.map(({ name }) => name), isEscaped, stored };
+  }
+
+  /** The statement, and the views and triggers that it uses. */
+  #sources(catalog: Catalog): readonly { readonly text: string; readonly tokens: readonly Token[] }[] {
+    const definitions = [...this.#inner].flatMap((name) => catalog.definitionsOf(name));
+    return [
+      { text: this.#text, tokens: this.#tokens },
+      ...definitions.map((text) => ({ text, tokens: tokenize(text) })),
+    ];
   }
 
   #whyRefused(action: number, first: string, second: string, database: string | null): string | null {
@@ -224,6 +260,11 @@ export class Inspection {
     ];
     return problems.find((problem) => problem !== null) ?? null;
   }
+}
+
+/** An update leaves the other columns as they are, so an odd text that edition 1 has stored there must not fail it. */
+function storedColumns(catalog: Catalog, { isInsert, table, updated }: Target): readonly string[] {
+  return catalog.columnsOf(table).filter((name) => isInsert || updated.includes(name));
 }
 
 const RESERVED = `Names that begin with ${OWN_PREFIX} are reserved. Choose another name.`;

@@ -3,6 +3,7 @@
 import { blob } from "../../../base/platform/sqlite_blob.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { refusal } from "./errors.ts";
+import { unescapeText } from "./exact_text.ts";
 
 /**
  * A value in a row. An integer is a `number`, unless only a `bigint` can hold it exactly.
@@ -60,32 +61,21 @@ function unbindable(position: number, problem: string): Error {
   return refusal(`Value ${position + 1} of the statement ${problem}.`);
 }
 
-/** Converts a value that was read with `setReadBigInts`. `readText` is `unescapeText` or `beforeNul`. */
-export function fromStored(value: SqlValue, readText: (text: string) => string): SqlValue {
-  if (typeof value === "string") return readText(value);
+/** Converts a value that was read with `setReadBigInts`. */
+export function fromStored(value: SqlValue): SqlValue {
+  if (typeof value === "string") return unescapeText(value);
   if (typeof value !== "bigint") return value;
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;
 }
 
-/** Deno reads a text only up to its first NUL, so edition 1 does that in every runtime. */
-export function beforeNul(text: string): string {
-  const end = text.indexOf("\0");
-  return end < 0 ? text : text.slice(0, end);
-}
-
 /** Unlike the runtimes' rows, this is an ordinary object. */
-export function toRow(
-  columns: readonly string[],
-  stored: readonly SqlValue[],
-  readText: (text: string) => string,
-): SqlRow {
+export function toRow(columns: readonly string[], stored: readonly SqlValue[]): SqlRow {
   let row: SqlRow = {};
   for (let i = 0; i < columns.length; i++) {
-    const value = fromStored(stored[i], readText);
     // In Node and Bun, an assignment to this name would set the prototype.
-    if (columns[i] === "__proto__") row = { ...row, [columns[i]]: value };
-    else row[columns[i]] = value;
+    if (columns[i] === "__proto__") row = { ...row, [columns[i]]: fromStored(stored[i]) };
+    else row[columns[i]] = fromStored(stored[i]);
   }
   return row;
 }
