@@ -1,10 +1,10 @@
 /** Traced steps: each wrong one next to the correct step from the same state. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../effects/logs/public.ts";
 import { right } from "../support/either.ts";
 import { goTest, kv, type State, traced } from "../logs/tinykv_lines.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 /** What a step changes, and what it sends. */
 type Result = readonly [after: State, ...sent: string[]];

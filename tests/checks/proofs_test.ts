@@ -1,6 +1,5 @@
 /** What a native log proves is a violation, and what an omitted input explains is not. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { step } from "../../core/mod.ts";
 import { checkLog, type LogReport } from "../../effects/logs/public.ts";
@@ -12,6 +11,7 @@ import { World } from "../core/properties/world.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 type Line = Readonly<Record<string, unknown>>;
 

@@ -1,6 +1,5 @@
 /** The checker raises no false alarm on random runs of the reducer, and finds injected bugs from messages alone. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { LogWriter } from "../../effects/recorder/log_writer.ts";
@@ -17,6 +16,7 @@ import { times } from "../support/times.ts";
 import { etcdJson } from "../logs/foreign/go_formats.ts";
 import { FAULTS } from "../debugger/stories/faults.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const BATCH = 50;
 

@@ -1,6 +1,5 @@
 // Valid and invalid configuration changes (§6).
 import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { leavesJoint, restoreConfiguration } from "../../core/conf_change.ts";
@@ -21,6 +20,7 @@ import {
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 describe("A simple change", () => {
   it("adds a voter", () => {

@@ -1,6 +1,5 @@
 // Elections that start without the election timer, on a cluster with the options of a running node. A tick is 100 ms.
 import { assert, assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../core/entry.ts";
 import {
@@ -16,6 +15,7 @@ import { seededRandom } from "../../effects/base/random/random.ts";
 import { createCluster, type TestCluster } from "../../effects/testing/cluster/mod.ts";
 import { times } from "../support/times.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 function own(changes: Partial<OwnStatus>): OwnStatus {
   return { type: "OwnStatus", corrupt: false, stalled: false, priority: 0, needsLease: false, ...changes };

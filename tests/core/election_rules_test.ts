@@ -1,6 +1,5 @@
 // The optional election rules, on a cluster with the options of a running node. A tick is 100 ms.
 import { assert, assertEquals, assertStrictEquals, assertThrows } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../core/entry.ts";
 import {
@@ -19,6 +18,7 @@ import {
 import { ClusterViolation, createCluster, type TestCluster } from "../../effects/testing/cluster/mod.ts";
 import { LANDING } from "../support/tiers.ts";
 import { partialLeaseMs } from "../../core/lease.ts";
+import { describe, it } from "../support/bdd.ts";
 
 /** Node 1 leads term 1, and its followers have entry 1 and have just received a heartbeat. */
 function led(raft: Partial<Options> = {}, size = 3): TestCluster {

@@ -1,6 +1,5 @@
 // Tests the log against an array model, under appends, truncations, compactions and forks.
 import { assertEquals, assertLess, assertStrictEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../core/configuration.ts";
@@ -9,6 +8,7 @@ import { DEFAULT_OPTIONS, type Entry, type EntryId, Log, proposal, start } from 
 import { times } from "../support/times.ts";
 import { deepFreeze } from "./properties/freeze.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 /** The entries in a chunk and in a block of the log. Edge cases occur near their multiples. */
 const CHUNK = 16;

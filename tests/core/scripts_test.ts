@@ -1,11 +1,11 @@
 // Runs every transcript in `scripts/` and compares its recorded output with the actual output. After an intended change,
 // `UPDATE=1 deno test -A tests/core/scripts_test.ts` rewrites the transcripts; review that diff like code.
 import { assertEquals, assertMatch, assertNotEquals, assertThrows } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { isGranted } from "../support/permissions.ts";
 import { Interpreter } from "./scripts/interpreter.ts";
 import { introduction, replay } from "./scripts/transcript.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const DIRECTORY = new URL("./scripts/", import.meta.url);
 const TOPICS = "election fault flow membership persistence proposal read refused replication snapshot transfer";

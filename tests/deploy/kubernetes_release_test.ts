@@ -7,6 +7,7 @@ import { run } from "../examples/programs.ts";
 import { runsReleaseTests } from "../support/tiers.ts";
 import { Hosts } from "./hosts.ts";
 import { waitFor } from "../support/wait.ts";
+import { spawnChild } from "../support/children.ts";
 
 const ROOT = `${import.meta.dirname}/../..`;
 const PODS = [0, 1, 2, 3, 4].map((i) => `raftfold-${i}`);
@@ -53,7 +54,7 @@ describe(
 
     function start(pod: string) {
       Deno.mkdirSync(`${directory}/${pod}/lost+found`, { recursive: true });
-      const child = container(pod, server).spawn();
+      const child = spawnChild(container(pod, server));
       const log = new WritableStream<string>({ write: (text) => void (logs = `${logs}${pod}: ${text}`.slice(-8_000)) });
       running.set(pod, {
         child,

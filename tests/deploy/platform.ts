@@ -8,6 +8,7 @@ import { run } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { Hosts } from "./hosts.ts";
 import { waitFor } from "../support/wait.ts";
+import { spawnChild } from "../support/children.ts";
 
 export const ROOT = `${import.meta.dirname}/../..`;
 export const APP = `${ROOT}/docs/deploy/app`;
@@ -181,7 +182,7 @@ export class Platform {
   /** Sends visits to a pod from when it is ready until one fails. */
   async serveWhenReady(pod: Pod): Promise<void> {
     await this.untilReady(pod);
-    const { status, stdout } = this.#curl([
+    const { status, stdout } = spawnChild(this.#curl([
       "--no-buffer",
       "--fail-early",
       "--rate",
@@ -189,7 +190,7 @@ export class Platform {
       "-w",
       "\n",
       `${pod.name}:8000/[1-2000]`,
-    ]).spawn();
+    ]));
     const read = forEachJson<{ visits: number }>(stdout, ({ visits }) => this.visits.push(visits));
     this.#clients.push(Promise.all([status, read]));
   }
@@ -239,12 +240,12 @@ export class Platform {
       map,
       pod.image.main,
     ];
-    pod.child = this.#hosts.command(pod.name, words, {
+    pod.child = spawnChild(this.#hosts.command(pod.name, words, {
       env: { ...env, NO_PROXY: "*" },
       cwd: this.directory,
       stdout: "piped",
       stderr: "piped",
-    }).spawn();
+    }));
     const [{ code }, stderr] = await Promise.all([
       pod.child.status.finally(() => pod.child = undefined),
       pod.child.stderr.text(),

@@ -12,20 +12,10 @@ const REAL: Record<keyof typeof map.scopes["./"], string> = {
 /** The modules to download. Naming `@std/internal` pins the only package on which the others depend. */
 export const PINNED_MODULES: readonly string[] = ["jsr:@std/internal@1.0.14", ...Object.values(REAL)];
 
-/** The real package would report the tests of later tiers as ignored. */
-const BDD_WITH_TIERS = `// @ts-self-types="${REAL["@std/testing/bdd"]}"
-import * as real from "${REAL["@std/testing/bdd"]}";
-import { withSelection } from "${new URL("tests/support/tiers.ts", ROOT)}";
-export * from "${REAL["@std/testing/bdd"]}";
-export const describe = withSelection(real.describe);
-export const it = withSelection(real.it);
-`;
-
 /** Writes an import map and a lock file into `directory`. `stdLock` is the lock file that the download has written. */
 export function flagsForRealStd(stdLock: string, directory: string): readonly string[] {
   const others = Object.entries(map.scopes["/"]).map(([name, path]) => [name, new URL(path, ROOT).href]);
-  const imports = { ...map.imports, ...Object.fromEntries(others), ...REAL, "@std/testing/bdd": "./bdd.js" };
-  Deno.writeTextFileSync(`${directory}/bdd.js`, BDD_WITH_TIERS);
+  const imports = { ...map.imports, ...Object.fromEntries(others), ...REAL };
   Deno.writeTextFileSync(`${directory}/import_map.json`, JSON.stringify({ imports }));
 
   // With every version locked, the tests need no further answer from JSR.
@@ -38,6 +28,5 @@ export function flagsForRealStd(stdLock: string, directory: string): readonly st
     `--lock=${directory}/deno.lock`,
     "--frozen=false",
     "--min-dep-age=0",
-    "--preload=./tests/support/guard.ts",
   ];
 }

@@ -1,4 +1,4 @@
-// Runs `deno test` with the given arguments: on the real `@std` packages if Deno can get them, and otherwise on the
+// Runs `deno test` with the given arguments, and without a path on all quick suites: on the real `@std` packages if Deno can get them, and otherwise on the
 // stand-ins that the import map selects. `RAFTFOLD_STD=real` or `RAFTFOLD_STD=stand-ins` forces the choice.
 //
 // The modules cannot make this choice themselves, because an import from a registry that hangs cannot be canceled.
@@ -25,7 +25,6 @@ Deno.exit(await main());
 async function main(): Promise<number> {
   if (forced === "stand-ins") return await testOnStandIns("RAFTFOLD_STD asks for them");
   if (forced === undefined) {
-    if (Deno.env.get("RAFTFOLD_TIERS")) return await testOnStandIns("only they select steps by RAFTFOLD_TIERS");
     const flag = Deno.args.find((arg) => RESOLUTION_FLAG.test(arg));
     if (flag !== undefined) return await testOnStandIns(`${flag.split("=")[0]} is given`);
   }
@@ -59,7 +58,9 @@ function testOnStandIns(reason: string): Promise<number> {
 
 /** Runs the tests. After the suites, it says what their report omits. */
 async function test(flags: readonly string[]): Promise<number> {
-  const args = ["test", ...flags, ...Deno.args];
+  // The configuration selects only the tests of the reducer.
+  const hasPath = Deno.args.some((arg, i) => !arg.startsWith("-") && Deno.args[i - 1] !== "--filter");
+  const args = ["test", ...flags, ...Deno.args, ...hasPath ? [] : ["tests/suites/*.ts"]];
   if (directory === null) return await deno(args);
   const counts = `${directory}/${Deno.pid}`;
   Deno.writeTextFileSync(counts, "");
@@ -73,7 +74,7 @@ async function test(flags: readonly string[]): Promise<number> {
 async function reportLaterTiers(omitted: readonly string[]): Promise<void> {
   const { listFiles } = await import("../structure/cycles.ts");
   const { describeLaterTiers } = await import("../support/later_tiers.ts");
-  const { runsLongTests } = await import("../support/tiers.ts");
+  const { runsLongTests } = await import("../support/selection.ts");
   if (!runsLongTests) console.error(describeLaterTiers(omitted, await listFiles(new URL("../", import.meta.url))));
 }
 

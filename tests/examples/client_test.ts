@@ -5,7 +5,7 @@
  */
 import { assertStringIncludes } from "@std/assert";
 import { clientHandler, systemClock } from "../../mod.ts";
-import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
+import { RELEASE, runsReleaseTests, tieredTest } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
 import { bundleFor } from "./bundle.ts";
 import { codec } from "./client.ts";
@@ -22,7 +22,7 @@ for (const [runtime, names] of Object.entries(PROGRAMS)) {
   if (GRANTED && program === undefined) {
     console.warn(`SKIPPED: the client in ${runtime}, which is not on this machine.`);
   }
-  Deno.test({
+  tieredTest({
     ...RELEASE,
     name: `a client in ${runtime} reaches nodes in Deno`,
     ignore: program === undefined,

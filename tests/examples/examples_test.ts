@@ -5,7 +5,7 @@
  * @module
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { LANDING, runsLongTests } from "../support/tiers.ts";
+import { LANDING, runsLongTests, tieredTest } from "../support/tiers.ts";
 import { bundle } from "./bundle.ts";
 import { find, run } from "./programs.ts";
 import { type Outcome, replicate } from "./three_nodes.ts";
@@ -53,7 +53,7 @@ function example(runtime: Runtime, test: (program: string, folder: string) => Pr
   if (runsLongTests && program === undefined) {
     console.warn(`SKIPPED: the example in ${runtime}, because there is none on this machine.`);
   }
-  Deno.test({
+  tieredTest({
     ...LANDING,
     name: `three nodes replicate an entry in ${runtime}`,
     ignore: program === undefined,

@@ -1,11 +1,11 @@
 /** Runs each use in the permissions reference with exactly its flags, and again without each of them. */
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { fileURLToPath } from "node:url";
 import { RELEASE } from "../support/tiers.ts";
 import { ROOT } from "./manual.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { spawnProcess } from "../support/process.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const path = (name: string) => fileURLToPath(new URL(name, ROOT));
 const ANY = "127.0.0.1:0";

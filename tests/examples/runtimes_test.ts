@@ -7,7 +7,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { NodeId } from "../../core/entry.ts";
 import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
-import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
+import { RELEASE, runsReleaseTests, tieredTest } from "../support/tiers.ts";
 import { isGranted } from "../support/permissions.ts";
 import { makeFolder } from "../runtime/transport/tls_world.ts";
 import { bundleFor } from "./bundle.ts";
@@ -22,7 +22,7 @@ if (GRANTED && (NODE === undefined || BUN === undefined)) {
   console.warn("SKIPPED: the cluster of Deno, Node and Bun, because they are not all on this machine.");
 }
 
-Deno.test({
+tieredTest({
   ...RELEASE,
   name: "a mixed Deno, Node and Bun cluster survives kills, and each runtime opens the others' data",
   ignore: NODE === undefined || BUN === undefined,

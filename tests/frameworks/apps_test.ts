@@ -2,7 +2,7 @@
 // result of `npm pack`.
 import { assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
-import { RELEASE, runsReleaseTests } from "../support/tiers.ts";
+import { RELEASE, runsReleaseTests, tieredTest } from "../support/tiers.ts";
 import { runProcess } from "../support/process.ts";
 import { isFullRun } from "../support/times.ts";
 import { type App, Fleet, INSTANCES } from "./fleet.ts";
@@ -16,7 +16,7 @@ const FORMS: readonly Fleet["form"][] = isFullRun ? ["local", "cluster"] : ["loc
 const bin = (name: string): string[] => ["node", `node_modules/.bin/${name}`];
 const JEST = [...bin("jest"), "--runInBand", "--testTimeout=90000", "--cacheDirectory=.jest"];
 
-Deno.test("CommonJS", light, async (t) => {
+tieredTest("CommonJS", light, async (t) => {
   const directory = await install("commonjs");
   await t.step("the package works in Jest", async () => void await runIn(directory, JEST));
 
@@ -33,7 +33,7 @@ Deno.test("CommonJS", light, async (t) => {
   });
 });
 
-Deno.test("a plain HTTP server", heavy, async (t) => {
+tieredTest("a plain HTTP server", heavy, async (t) => {
   const directory = await install("http");
   await t.step("it exits with 1 if the job cannot start", async () => {
     const env = { HOST: "127.0.0.1", JOB: JSON.stringify({ dataDir: "main.js", local: "reports" }), PORT: "0" };
@@ -44,14 +44,14 @@ Deno.test("a plain HTTP server", heavy, async (t) => {
   await operate(t, { directory, command: () => ["node", "main.js"] });
 });
 
-Deno.test("NestJS", heavy, async (t) => {
+tieredTest("NestJS", heavy, async (t) => {
   const directory = await install("nest");
   await t.step("its tests pass, and Jest exits", async () => void await runIn(directory, JEST));
   await runIn(directory, ["npm", "run", "build"]);
   await operate(t, { directory, command: () => ["node", "dist/main.js"] });
 });
 
-Deno.test("Next.js standalone", heavy, async (t) => {
+tieredTest("Next.js standalone", heavy, async (t) => {
   const directory = await install("next");
   await t.step("the build does not start the job", async () => {
     await runIn(directory, ["npm", "run", "build"], { DATA_DIR: `${directory}/data` });
@@ -61,7 +61,7 @@ Deno.test("Next.js standalone", heavy, async (t) => {
   await operate(t, { directory, env, command: () => ["node", ".next/standalone/server.js"] });
 });
 
-Deno.test("PM2 in cluster mode", light, async (t) => {
+tieredTest("PM2 in cluster mode", light, async (t) => {
   const app = { directory: await install("pm2"), command: () => [...bin("pm2-runtime"), "ecosystem.config.js"] };
   for (const form of FORMS) {
     await t.step(`with ${form}, the job survives pm2 reload, a killed worker and pm2 scale`, async () => {
@@ -87,7 +87,7 @@ Deno.test("PM2 in cluster mode", light, async (t) => {
   if (isFullRun) await operate(t, app, ["cluster"]);
 });
 
-Deno.test("Fastify under node:cluster", heavy, async (t) => {
+tieredTest("Fastify under node:cluster", heavy, async (t) => {
   const app = { directory: await install("fastify"), threads: 2, command: () => ["node", "main.js"] };
   await t.step("disconnected workers pass the job on", async () => {
     await using fleet = new Fleet(app, "local");
@@ -99,7 +99,7 @@ Deno.test("Fastify under node:cluster", heavy, async (t) => {
   await operate(t, app);
 });
 
-Deno.test("deno serve --parallel", light, async (t) => {
+tieredTest("deno serve --parallel", light, async (t) => {
   const serve = [Deno.execPath(), "serve", "-A", "--parallel", "--host=127.0.0.1"];
   const command = (port: string): string[] => [...serve, `--port=${port}`, "main.js"];
   const app = { directory: await install("deno"), env: { DENO_JOBS: "3" }, threads: 3, command };

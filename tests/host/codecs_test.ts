@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
@@ -12,6 +11,7 @@ import { isPeerType, MESSAGE_TYPES } from "../../effects/wire/message_table.ts";
 import { EFFECTS, MESSAGES } from "../wire/samples.ts";
 import { right } from "../support/either.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const PEER_MESSAGES: readonly PeerMessage[] = MESSAGE_TYPES.names.filter(isPeerType).map((type) => MESSAGES[type]);
 

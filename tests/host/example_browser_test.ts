@@ -5,9 +5,9 @@ import { bundle } from "../../effects/debugger/viewer/bundle.ts";
 import { bundleSource, codeBlocksOf } from "./manual_programs.ts";
 import { inBrowser } from "../debugger/viewer/browser.ts";
 import { waitFor } from "../support/wait.ts";
-import { RELEASE } from "../support/tiers.ts";
+import { RELEASE, tieredTest } from "../support/tiers.ts";
 
-Deno.test({
+tieredTest({
   ...RELEASE,
   ...inBrowser("tabs with the example host keep their writes in IndexedDB, across reloads", async (firstPage) => {
     const script = await bundle(
@@ -72,7 +72,7 @@ Deno.test({
   }, { opensViewer: false }),
 });
 
-Deno.test({
+tieredTest({
   ...RELEASE,
   ...inBrowser(
     "the guide's workers replace a closed leader, although the timers of their tabs never fire",

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -13,6 +12,7 @@ import { setups } from "../core/properties/setups.ts";
 import { World } from "../core/properties/world.ts";
 import { right } from "../support/either.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 type Position = readonly [index: number, term: number];
 

@@ -1,6 +1,5 @@
 // Tests the logic of the handwritten host under simulated faults.
 import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { createNode } from "./handwritten/fuzz.ts";
 import { Host } from "./handwritten/logic.ts";
 import { checkLog, recordLog } from "../../effects/logs/public.ts";
@@ -10,6 +9,7 @@ import { LANDING, landingTest, releaseTest } from "../support/tiers.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { times } from "../support/times.ts";
 import { change, command, HandwrittenCluster } from "./handwritten_cluster.ts";
+import { describe, it } from "../support/bdd.ts";
 
 landingTest("the handwritten host passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
   const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(1_000, 4), exerciseSnapshots: true });

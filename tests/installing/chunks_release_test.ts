@@ -10,6 +10,7 @@ import { install, runIn } from "../frameworks/install.ts";
 import { importsOf } from "../structure/cycles.ts";
 import { runDeno } from "../support/process.ts";
 import { isFullRun } from "../support/times.ts";
+import { spawnChild } from "../support/children.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const ENTRIES = Object.entries(project.exports).filter(([name]) => name !== "./cli");
@@ -133,7 +134,7 @@ Deno.test("the chunks of the npm package", {
   await t.step("the command serves the viewer's scripts, which it holds compressed", async () => {
     writeFileSync(`${directory}/run.jsonl`, '{"nodes":[1]}\n{"type":"Campaign"}\n');
     const args = ["run", "-qA", new URL("dist/command/cli.js", base).href, "view", "--json", "--port=0", "run.jsonl"];
-    await using viewer = new Deno.Command(Deno.execPath(), { args, cwd: directory, stdout: "piped" }).spawn();
+    await using viewer = spawnChild(new Deno.Command(Deno.execPath(), { args, cwd: directory, stdout: "piped" }));
     const output = viewer.stdout.pipeThrough(new TextDecoderStream()).getReader();
     const { url } = JSON.parse((await output.read()).value ?? "");
     for (const name of ["page.js", "worker.js"]) {

@@ -1,6 +1,5 @@
 /** Publishes the package to a loopback registry and uses it through `jsr:` imports from an empty directory. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
 import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { VERSION } from "../../effects/base/version.ts";
@@ -16,6 +15,7 @@ import { readFragments } from "../examples/fragments.ts";
 import { readLessons } from "../examples/lessons.ts";
 import { saveServiceGuide } from "../examples/service_guide.ts";
 import { followLesson, relocation } from "../examples/terminal.ts";
+import { afterAll, afterEach, beforeAll, describe, it } from "../support/bdd.ts";
 
 const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
 
@@ -78,9 +78,7 @@ describe("the package from JSR", LANDING, () => {
     await Deno.mkdir(project = `${directory}/project`);
     await run(["publish", "--token=none", "--no-provenance", "--no-check", "--allow-dirty"], fileURLToPath(ROOT));
     // A copy, because mapping any path inside the checkout makes Deno link the checkout instead of using the registry.
-    for (const name of ["std/assert", "support/guard.ts", "support/later_tiers.ts", "support/tiers.ts"]) {
-      cpSync(new URL(`tests/${name}`, ROOT), `${project}/${name}`, { recursive: true });
-    }
+    cpSync(new URL("tests/std/assert", ROOT), `${project}/std/assert`, { recursive: true });
     const imports = { "@std/assert": "./std/assert/mod.ts" };
     await Deno.writeTextFile(`${project}/deno.json`, JSON.stringify({ imports }));
     // The version is new, so this also tests the guide's way around Deno's minimum dependency age.

@@ -10,7 +10,7 @@ import { CapturedOutput } from "../cli/captured_output.ts";
 import { run } from "../cli/replay/command_line.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
-import { LANDING, landingTest, RELEASE, releaseTest } from "../support/tiers.ts";
+import { LANDING, landingTest, RELEASE, releaseTest, tieredTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { filePerNode, type Files, MISTAKES, recordRun, saved, sharedFile, withLostEndings } from "./recorded_runs.ts";
 import {
@@ -218,7 +218,7 @@ for (const mistake of [null, "steps a stale state after an await"] as const) {
   const options = mistake === null ? LANDING : { ...RELEASE, timeout: FLOOD_TIMEOUT_MS };
   const name = `explain reports the injected faults and no others if the example ${mistake ?? "is correct"}`;
   for (const own of Map.groupBy(seeds(times(100, 3)), (seed) => Math.ceil(seed / SEEDS_PER_TEST)).values()) {
-    Deno.test(`${name}, from seed ${own[0]}`, options, async () => {
+    tieredTest(`${name}, from seed ${own[0]}`, options, async () => {
       const hostClass = mistake === null ? undefined : await hostThat(mistake);
       const kinds = new Set<string>();
       for (const seed of own) {

@@ -1,6 +1,5 @@
 /** Logs of real test suites and servers: bootstrap entries, tests, rows, regions and one file per node. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { linesOfSentences } from "../../effects/describe/sentence.ts";
@@ -11,6 +10,7 @@ import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { elect, goTest, kv, staleVote, traced } from "./tinykv_lines.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const rules = (lines: readonly string[]): readonly string[] =>
   right(checkLog(lines)).violations.map(({ rule }) => rule);

@@ -1,11 +1,11 @@
 /** A guess about how a log is printed neither creates nor hides a violation. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../effects/logs/public.ts";
 import { replayLogs } from "../../effects/logs/read_log.ts";
 import { right } from "../support/either.ts";
 import { ask, asMessages, send } from "./rpc_lines.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 type Lines = readonly string[];
 

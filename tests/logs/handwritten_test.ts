@@ -1,12 +1,12 @@
 /** The shorthand of handwritten logs, and their comparison with the reducer. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { LogReader } from "../../effects/logs/native/log_reader.ts";
 import { checkLog, foldLog } from "../../effects/logs/public.ts";
 import { createCluster } from "../../effects/testing/cluster/mod.ts";
 import { left, right } from "../support/either.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const HEADER = '{"nodes":[1,2,3]}';
 const campaign = (node: number): string => JSON.stringify({ node, type: "Campaign" });

@@ -1,6 +1,5 @@
 /** Every header that the manual allows makes a log a native one. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { checkLog } from "../../effects/logs/public.ts";
@@ -8,6 +7,7 @@ import { replayLogs } from "../../effects/logs/read_log.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const campaign = (node: number): string => JSON.stringify({ node, message: { type: "Campaign" } });
 const REQUEST = '{"type":"RequestVote","to":2,"term":1,"candidateId":1,"lastLogIndex":0,"lastLogTerm":0}';

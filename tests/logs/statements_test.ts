@@ -1,6 +1,5 @@
 /** The lines `raftfold: voters` and `raftfold: applied`, and what is assumed without them. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../effects/logs/public.ts";
 import { replayLogs } from "../../effects/logs/read_log.ts";
 import { describeReport } from "../../effects/logs/report/describe_report.ts";
@@ -9,6 +8,7 @@ import { times } from "../support/times.ts";
 import { randomFrom } from "./foreign/conventions/runs.ts";
 import { ask, asMessages, firstTerm, send } from "./rpc_lines.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const voters = (list: string): string => `raftfold: voters ${list}`;
 const applied = (rest: string): string => `raftfold: applied ${rest}`;

@@ -75,7 +75,8 @@ async function answer(request: Request): Promise<Response> {
 const print = console.log;
 console.log = console.info = () => {}; // The standard output carries the responses.
 Object.assign(globalThis, { __stryker__: stryker });
-Object.assign(Deno, { test: Object.assign((...args: unknown[]) => tests.push(toTest(args)), { ignore: () => {} }) });
+const unused = { ignore() {}, beforeEach() {}, afterEach() {} };
+Object.assign(Deno, { test: Object.assign((...args: unknown[]) => tests.push(toTest(args)), unused) });
 for await (const line of createInterface({ input: process.stdin })) {
   print(JSON.stringify(await answer(JSON.parse(line))));
 }

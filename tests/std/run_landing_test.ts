@@ -78,5 +78,5 @@ releaseTest("the launcher uses the stand-ins if JSR hangs", async () => {
 
 landingTest("a file whose tests are all in another tier says how to run them", async () => {
   const { stderr, stdout } = await runDeno(["test", "--no-check", "tests/std/run_landing_test.ts"], { cwd: ROOT });
-  assertMatch(stdout + stderr, /RAFTFOLD_TIERS=\S+ deno test -A tests\/std\/run_landing_test\.ts/);
+  assertMatch(stdout + stderr, /RAFTFOLD_LONG=few deno test -A tests\/std\/run_landing_test\.ts/);
 });

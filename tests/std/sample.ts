@@ -1,7 +1,7 @@
 // The input of the launcher in `run_landing_test.ts`.
 import "@std/assert";
-import { it } from "@std/testing/bdd";
 import { RELEASE } from "../support/tiers.ts";
+import { it } from "../support/bdd.ts";
 
 Deno.test("passes", () => {});
 Deno.test("needs a permission", () => void Deno.env.get("HOME"));

@@ -3,7 +3,7 @@
 // `deno test` gives each module a new isolate, which loads and warms up the source again. A module therefore imports a
 // batch of neighboring test files. The quick suites do the same, but are too large to keep all cores busy to the end.
 import { areaOf, AREAS, isInSelectedArea } from "../support/areas.ts";
-import { isFullRun, runsReleaseTests, tierOfFile } from "../support/tiers.ts";
+import { isFullRun, runsReleaseTests, tierInName, tierOfFile } from "../support/selection.ts";
 import { listFiles } from "./cycles.ts";
 
 const ROOT = new URL("../../", import.meta.url).href;
@@ -21,7 +21,7 @@ export async function listTestFiles(): Promise<readonly string[]> {
 export function batchesOf(files: readonly string[]): readonly (readonly string[])[] {
   return AREAS.flatMap((area) => {
     const inArea = files.filter((path) => areaOf(path) === area);
-    const shared = inArea.filter((path) => tierOfFile(path) === "quick");
+    const shared = inArea.filter((path) => tierInName(path) === undefined);
     const batches: string[][] = [];
     for (let i = 0; i < shared.length; i += MAX_BATCH_FILES) batches.push(shared.slice(i, i + MAX_BATCH_FILES));
     return [...batches, ...inArea.filter((path) => !shared.includes(path)).map((path) => [path])];
@@ -33,10 +33,7 @@ export function writeBatches(batches: readonly (readonly string[])[], directory:
   Deno.mkdirSync(directory, { recursive: true });
   for (const [i, batch] of batches.entries()) {
     const name = `${String(i).padStart(3, "0")}_${batch[0].replace("tests/", "").replaceAll("/", "_")}`;
-    const lines = [
-      `import { importTests } from ${JSON.stringify(`${ROOT}tests/support/tiers.ts`)};`,
-      `await importTests(${JSON.stringify(batch.map((path) => ROOT + path))});`,
-    ];
+    const lines = ["tests/support/guard.ts", ...batch].map((path) => `await import(${JSON.stringify(ROOT + path)});`);
     Deno.writeTextFileSync(`${directory}/${name}`, `${lines.join("\n")}\n`);
   }
 }

@@ -1,14 +1,26 @@
-// Prints the names of the tests and steps that the selected tiers would run, as one line of JSON. It runs none of them.
-import "../support/guard.ts";
-import { declaredTests, importTests, runsLongTests, tierOfFile } from "../support/tiers.ts";
+// Prints the tests that the selected tiers would run, as one line of JSON. It runs none of them: this program takes the
+// place of the test runner.
+import { isSelected, type Tier, tierOfFile } from "../support/selection.ts";
 import { listTestFiles } from "./batches.ts";
 
-const names: string[] = [];
-for (const path of await listTestFiles()) {
-  // The quick suites do not load the other files.
-  if (!runsLongTests && tierOfFile(path) !== "quick") continue;
-  await importTests([new URL(`../../${path}`, import.meta.url).href]);
-  names.push(...declaredTests.splice(0).filter(({ state }) => state === "runs").map(({ name }) => `${path}: ${name}`));
+/** A test with the file that has registered it. */
+export interface ListedTest {
+  readonly name: string;
+  readonly tier?: Tier;
 }
-console.log(JSON.stringify(names));
+
+const listed: ListedTest[] = [];
+let file = "";
+
+/** Accepts every overload of `Deno.test`. */
+function list(...args: readonly unknown[]): void {
+  const { ignore, name, tier } = Object.assign({}, ...args.map((arg) => typeof arg === "string" ? { name: arg } : arg));
+  if (!ignore) listed.push({ name: `${file}: ${name}`, tier });
+}
+
+Object.assign(Deno, { test: Object.assign(list, Deno.test) });
+for (file of await listTestFiles()) {
+  if (isSelected(tierOfFile(file))) await import(new URL(`../../${file}`, import.meta.url).href);
+}
+console.log(JSON.stringify(listed));
 Deno.exit();

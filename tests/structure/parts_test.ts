@@ -1,9 +1,9 @@
 // Keeps the sizes on the manual's page of parts within a tenth of the truth.
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { isGranted } from "../support/permissions.ts";
 import { importsOf, listFiles } from "./cycles.ts";
 import { LANDING } from "../support/tiers.ts";
+import { describe, it } from "../support/bdd.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const read = (file: string) => Deno.readTextFileSync(new URL(file, ROOT));

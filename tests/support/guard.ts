@@ -1,8 +1,8 @@
 // Isolates tests from the user's environment variables, gives every test a timeout, and kills the processes that a test
-// file leaves behind. deno.json has no settings for this, so the stand-ins in `std/` import this module, which makes it
-// apply to a plain `deno test` too. It also applies the selection of tiers.
+// file leaves behind. deno.json has no settings for this. The suites and the helpers in this directory import this module.
+import { signalChildren } from "./children.ts";
 import { saveOmittedTests } from "./later_tiers.ts";
-import { applySelection, declaredTests, isFullRun, runsAllTiers, runsLongTests } from "./tiers.ts";
+import { isFullRun, omittedTests, runsLongTests } from "./selection.ts";
 
 /** Generous enough for the slowest release test on a busy machine. */
 const LONG_TIMEOUT_MS = 600_000;
@@ -34,51 +34,36 @@ export function afterTest(cleanup: () => void): void {
 
 if (hasEnv && /\/suites\/\w+\.ts$/.test(Deno.mainModule)) globalThis.addEventListener("unload", saveOmittedTests);
 
-// Deno reports a file whose tests were all skipped as "ok".
-globalThis.addEventListener("unload", () => {
-  if (
-    (runsAllTiers && isFullRun) || declaredTests.length === 0 || declaredTests.some(({ state }) => state === "runs")
-  ) return;
-  const root = new URL("../../", import.meta.url).href;
-  if (!Deno.mainModule?.startsWith(root) || !/_test\.tsx?$/.test(Deno.mainModule)) return;
-  const variable = runsAllTiers ? "RAFTFOLD_LONG=1" : "RAFTFOLD_TIERS=quick,landing,release";
-  const command = `${variable} deno test -A ${Deno.mainModule.slice(root.length)}`;
-  console.error(`No test of this file ran. To include slower tests, run: ${command}`);
-});
+let timer: ReturnType<typeof setTimeout> | undefined;
+let hasRunTest = false;
 
-const { test } = Deno;
-Object.assign(Deno, { test: Object.assign(testWithTimeout, test) });
-
-/** Accepts every overload of `Deno.test`. */
-function testWithTimeout(...args: readonly (string | object)[]): void {
-  const fields = args.map((arg) =>
-    typeof arg === "string" ? { name: arg } : typeof arg === "function" ? { fn: arg } : arg
-  );
-  const timeout = isFullRun || runsLongTests ? LONG_TIMEOUT_MS : TIMEOUT_MS;
-  const definition = applySelection<Deno.TestDefinition>(Object.assign({ timeout }, ...fields));
-  if (definition === null) return;
-  const body = definition.fn;
-  // Without a location, Deno would report every failure in this file.
-  const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
-  async function run(t: Deno.TestContext): Promise<void> {
-    try {
-      await body(t);
-    } finally {
-      for (const cleanup of cleanups.splice(0).reverse()) cleanup();
-    }
-  }
-  const fn = Object.assign(run, { [Symbol.for("Deno.test.location")]: location });
-  test({ ...definition, fn, name: definition.name ?? body.name });
+/** Fails the current test, and with it the rest of its file, unless it ends within `ms`. */
+export function setTestTimeout(ms: number): void {
+  clearTimeout(timer);
+  timer = setTimeout(() => {
+    throw new Error(`The test has not ended within ${ms / 1000} s.`);
+  }, ms);
+  Deno.unrefTimer(timer);
 }
 
-const children = new Set<Deno.ChildProcess>();
-const { spawn } = Deno.Command.prototype;
-Deno.Command.prototype.spawn = function (this: Deno.Command): Deno.ChildProcess {
-  const child = spawn.call(this);
-  children.add(child);
-  child.status.then(() => children.delete(child), () => {});
-  return child;
-};
+Deno.test.beforeEach(() => {
+  hasRunTest = true;
+  setTestTimeout(isFullRun || runsLongTests ? LONG_TIMEOUT_MS : TIMEOUT_MS);
+});
+
+Deno.test.afterEach(() => {
+  clearTimeout(timer);
+  for (const cleanup of cleanups.splice(0).reverse()) cleanup();
+});
+
+// Deno reports a file whose tests were all left out as "ok".
+globalThis.addEventListener("unload", () => {
+  const root = new URL("../../", import.meta.url).href;
+  if (hasRunTest || omittedTests.length === 0) return;
+  if (!Deno.mainModule?.startsWith(root) || !/_test\.tsx?$/.test(Deno.mainModule)) return;
+  const command = `RAFTFOLD_LONG=few deno test -A ${Deno.mainModule.slice(root.length)}`;
+  console.error(`No test of this file ran. To include slower tests, run: ${command}`);
+});
 
 globalThis.addEventListener("unload", () => signalChildren("SIGKILL"));
 
@@ -92,15 +77,5 @@ if (Deno.build.os !== "windows" && Deno.permissions.querySync({ name: "run" }).s
         Deno.kill(Deno.pid, "SIGKILL"); // The test runner intercepts Deno.exit().
       }, 2_000);
     });
-  }
-}
-
-function signalChildren(...signals: readonly Deno.Signal[]): void {
-  for (const child of children) {
-    try {
-      for (const signal of signals) child.kill(signal);
-    } catch {
-      // The child has already exited.
-    }
   }
 }

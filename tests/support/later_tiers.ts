@@ -1,7 +1,7 @@
 // The last line of `deno task test`, which counts the tests that its report omits.
 //
 // Each suite has its own isolate, so it appends its counts to a file that `tests/deps/run_tests.ts` adds up.
-import { declaredTests, tierOfFile } from "./tiers.ts";
+import { omittedTests, tierOfFile } from "./selection.ts";
 
 /** Names a directory. Its file has the launcher's process id, so the test runs that tests start are not counted. */
 const COUNTS_VARIABLE = "RAFTFOLD_COUNTS";
@@ -12,11 +12,11 @@ const COMMANDS = { landing: "deno task ci", release: "deno task ci --all" } as c
 export function saveOmittedTests(): void {
   const directory = Deno.env.get(COUNTS_VARIABLE);
   if (!directory || Deno.permissions.querySync({ name: "write" }).state !== "granted") return;
-  const lines = declaredTests.filter(({ state }) => state === "omitted").map(({ tier }) => `${tier}\n`);
+  const lines = omittedTests.map((tier) => `${tier}\n`);
   Deno.writeTextFileSync(`${directory}/${Deno.ppid}`, lines.join(""), { append: true });
 }
 
-/** The suites do not load the files with a tier in their name, so those are counted as files. */
+/** The suites do not load the files of later tiers, so those are counted as files. */
 export function describeLaterTiers(omitted: readonly string[], testFiles: readonly string[]): string {
   const parts = Object.entries(COMMANDS).map(([tier, command]) => {
     const count = (tiers: readonly string[]): number => tiers.filter((one) => one === tier).length;

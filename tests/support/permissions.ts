@@ -1,4 +1,4 @@
-// Tests that need a permission. `deno task test` grants them all; a bare `deno test` grants none, and lists such tests as
+// Tests that need a permission. `deno task test` grants them all; `deno test PATH` grants none, and lists such tests as
 // ignored.
 import "./guard.ts";
 

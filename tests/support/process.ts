@@ -1,6 +1,7 @@
 // Child processes. They print no colors, and have no standard input unless the options give them one.
+import { spawnChild } from "./children.ts";
 import { afterTest } from "./guard.ts";
-import { WITHOUT_SELECTION } from "./tiers.ts";
+import { WITHOUT_SELECTION } from "./selection.ts";
 
 export interface RunOptions extends Omit<Deno.CommandOptions, "args" | "stdin" | "stdout" | "stderr"> {
   /** The text on the process's standard input. */
@@ -19,7 +20,7 @@ export function spawnProcess(
   options: Omit<Deno.CommandOptions, "args"> = {},
 ): Deno.ChildProcess {
   const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", ...WITHOUT_SELECTION, ...options.env };
-  const child = new Deno.Command(program, { stdin: "null", ...options, args: [...args], env }).spawn();
+  const child = spawnChild(new Deno.Command(program, { stdin: "null", ...options, args: [...args], env }));
   afterTest(() => {
     try {
       child.kill("SIGKILL");

@@ -1,126 +1,78 @@
 /**
- * Every test is in one of three tiers, which says when it runs:
+ * Every test is in one of three tiers, which says when it runs. A run includes all tiers up to its last one.
  *
- * | tier    | runs with                                     | marked by                                         |
- * | ------- | --------------------------------------------- | ------------------------------------------------- |
- * | quick   | `deno test`, `deno task test` and `.ci/run`   | nothing                                           |
- * | landing | `.ci/run`                                     | `landingTest`, `LANDING`, or `*_landing_test.ts`  |
- * | release | `.ci/run --all`                               | `releaseTest`, `RELEASE`, or `*_release_test.ts`  |
+ * | tier    | runs with         | marked by                                                             |
+ * | ------- | ----------------- | --------------------------------------------------------------------- |
+ * | quick   | `deno task test`  | nothing                                                               |
+ * | landing | `.ci/run`         | `landingTest`, `LANDING`, `*_landing_test.ts`, or `slow_files.ts`     |
+ * | release | `.ci/run --all`   | `releaseTest`, `RELEASE`, or `*_release_test.ts`                      |
  *
- * If a test, its `describe` and its file name different tiers, the latest tier applies. The quick suites do not load the
- * files that have a tier in their name, so use such a name if a file is slow to load or imports an npm package.
+ * Pass `LANDING` and `RELEASE` to `tieredTest`, or to `describe` and `it` of `bdd.ts` in this directory. Those leave out
+ * the tests of later tiers, whereas `Deno.test` and `@std/testing` know no tiers. The tier of a file only decides which
+ * runs load it, so use such a name if a file is slow to load or imports an npm package.
  *
  * `RAFTFOLD_LONG=few` runs all tiers, and `RAFTFOLD_LONG=1` also runs all iterations (`times.ts`). `RAFTFOLD_TIERS=landing`
- * or `RAFTFOLD_TIERS=quick,landing` selects tiers. The report omits the tests of the other tiers.
+ * stops before the release tier.
  */
-export const TIERS = ["quick", "landing", "release"] as const;
+import { setTestTimeout } from "./guard.ts";
+import { isSelected, omittedTests, runsLongTests, runsReleaseTests, type Tier } from "./selection.ts";
 
-export type Tier = typeof TIERS[number];
+export { isFullRun, runsLongTests, runsReleaseTests, type Tier } from "./selection.ts";
 
-/** The options that put a `Deno.test`, a `describe` or an `it` into a tier. */
+/** The options that put a test or a step into a tier. */
 export interface TierOptions {
   readonly tier: Tier;
-  /** For the real `@std/testing`, which does not know `tier`. */
+  /** Keeps a function that knows no tiers from running the test too early. */
   readonly ignore: boolean;
 }
-
-const hasEnv = Deno.permissions.querySync({ name: "env" }).state === "granted";
-const depth = hasEnv ? Deno.env.get("RAFTFOLD_LONG") : undefined;
-const named = hasEnv ? Deno.env.get("RAFTFOLD_TIERS") : undefined;
-
-/** Whether randomized and exhaustive tests run all their iterations. */
-export const isFullRun: boolean = depth === "1";
-
-const selected: readonly Tier[] = named
-  ? named.split(",").map(parseTier)
-  : isFullRun || depth === "few"
-  ? TIERS
-  : ["quick"];
-
-/** Whether this run includes more than the quick tier. Only then may a test file look for installed programs. */
-export const runsLongTests: boolean = selected.some((tier) => tier !== "quick");
-
-/** Whether this run includes the release tier. */
-export const runsReleaseTests: boolean = selected.includes("release");
-
-export const runsAllTiers: boolean = TIERS.every((tier) => selected.includes(tier));
 
 export const LANDING: TierOptions = { tier: "landing", ignore: !runsLongTests };
 
 export const RELEASE: TierOptions = { tier: "release", ignore: !runsReleaseTests };
 
+/** Whether this run leaves out a test with these options. If so, the test is counted. */
+export function omits({ tier = "quick" }: { readonly tier?: Tier }): boolean {
+  if (!isSelected(tier)) omittedTests.push(tier);
+  return !isSelected(tier);
+}
+
+type Body = Deno.TestDefinition["fn"];
+type Options = Omit<Deno.TestDefinition, "fn" | "name"> & { readonly tier?: Tier };
+
+/** Like `Deno.test`, for options that may have a tier. */
+export function tieredTest(
+  ...args: [definition: Deno.TestDefinition & Options] | [options: Options & { name: string }, fn: Body] | [
+    name: string,
+    options: Options,
+    fn: Body,
+  ]
+): void {
+  const { fn, timeout, ...options }: Deno.TestDefinition & Options = args.length === 3
+    ? { ...args[1], name: args[0], fn: args[2] }
+    : args.length === 2
+    ? { ...args[0], fn: args[1] }
+    : args[0];
+  if (omits(options)) return;
+  const run: Body = (t) => {
+    if (timeout !== undefined) setTestTimeout(timeout);
+    return fn(t);
+  };
+  // Without a location, Deno would report every failure in this file.
+  const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
+  Deno.test({ ...options, fn: Object.assign(run, { [Symbol.for("Deno.test.location")]: location }) });
+}
+
 /** Registers a test that is too slow for the quick tier, or that depends on the machine. */
-export function landingTest(name: string, fn: Deno.TestDefinition["fn"]): void {
-  Deno.test(name, LANDING, fn);
+export function landingTest(name: string, fn: Body): void {
+  tieredTest(name, LANDING, fn);
 }
 
 /** Registers a test that is too slow for the landing tier. */
-export function releaseTest(name: string, fn: Deno.TestDefinition["fn"]): void {
-  Deno.test(name, RELEASE, fn);
+export function releaseTest(name: string, fn: Body): void {
+  tieredTest(name, RELEASE, fn);
 }
 
 /** Like `landingTest` or `releaseTest`, but ignores the tests unless this machine `canRun` them. */
 export function testsIf(canRun: boolean, { tier }: TierOptions): typeof landingTest {
-  const options: TierOptions = { tier, ignore: !canRun };
-  return (name, fn) => Deno.test(name, options, fn);
-}
-
-/** The earliest tier that a file's tests can be in. */
-export function tierOfFile(path: string): Tier {
-  return TIERS.find((tier) => path.endsWith(`_${tier}_test.ts`)) ?? "quick";
-}
-
-export function latestTier(...tiers: readonly (Tier | undefined)[]): Tier {
-  return TIERS.findLast((tier) => tiers.includes(tier)) ?? "quick";
-}
-
-/** The tier of the file that is registering its tests. A worker has no main module. */
-let fileTier = tierOfFile(Deno.mainModule ?? "");
-
-interface Declaration {
-  readonly name?: string;
-  readonly tier?: Tier;
-  readonly ignore?: boolean;
-}
-
-/** The tests and steps of this isolate. One is omitted for its tier, and ignored if this machine cannot run it. */
-export const declaredTests: {
-  readonly name: string | undefined;
-  readonly tier: Tier;
-  readonly state: "runs" | "ignored" | "omitted";
-}[] = [];
-
-/** Applies this run's selection to a test that is being registered. Returns null if the report should omit the test. */
-export function applySelection<Test extends Declaration>(test: Test): Test | null {
-  // Without `RAFTFOLD_TIERS`, a file that is named on the command line runs whatever its name says.
-  const tier = latestTier(test.tier, named ? fileTier : undefined);
-  const state = !selected.includes(tier) ? "omitted" : test.ignore ? "ignored" : "runs";
-  declaredTests.push({ name: test.name, tier, state });
-  return state === "omitted" ? null : test;
-}
-
-/** Makes `describe` or `it` of the real `@std/testing` omit the tiers that are not selected, as the stand-ins do. */
-export function withSelection(declare: (name: string, ...args: Declaration[]) => unknown): typeof declare {
-  const select: typeof declare = (name, ...args) => {
-    const isOmitted = args.at(0)?.tier !== undefined && applySelection({ ...args[0], name }) === null;
-    return isOmitted ? undefined : declare(name, ...args);
-  };
-  return Object.assign(select, declare);
-}
-
-/** The variables that stop a child process from inheriting the selection, and thereby omitting its own tests. */
-export const WITHOUT_SELECTION: Readonly<Record<string, string>> = named ? { RAFTFOLD_TIERS: "" } : {};
-
-/** Registers the tests of several files in one isolate. */
-export async function importTests(urls: readonly string[]): Promise<void> {
-  for (const url of urls) {
-    fileTier = tierOfFile(url);
-    await import(url);
-  }
-}
-
-function parseTier(name: string): Tier {
-  const tier = TIERS.find((tier) => tier === name);
-  if (tier === undefined) throw new Error(`RAFTFOLD_TIERS must list some of ${TIERS.join(", ")}, got "${name}".`);
-  return tier;
+  return (name, fn) => tieredTest(name, { tier, ignore: !canRun }, fn);
 }

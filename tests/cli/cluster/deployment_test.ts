@@ -1,6 +1,5 @@
 /** One configuration for every node: environment variables, discovery and late DNS names. */
 import { assertEquals, assertMatch, assertObjectMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { Command } from "commander";
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
@@ -18,6 +17,7 @@ import { RELEASE } from "../../support/tiers.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { inWorld, read, values, write } from "./world.ts";
 import { CapturedOutput } from "../captured_output.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("RAFTFOLD_* variables", () => {
   it("override defaults and yield to the command line", async () => {

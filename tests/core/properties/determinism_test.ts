@@ -1,6 +1,5 @@
 // `step` is deterministic and total, and a refused message leaves the node unchanged.
 import { assert, assertEquals, AssertionError, assertStrictEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { type Message, type MessageType, type Node, type Outbox, step } from "../../../core/mod.ts";
 import { describeMessage, position } from "../../../effects/describe/describe.ts";
@@ -12,6 +11,7 @@ import { assertAlways, budget } from "./run.ts";
 import { anySchedule } from "./schedule.ts";
 import { World } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const NODES = nodesOfEachRole(60);
 

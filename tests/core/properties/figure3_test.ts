@@ -3,11 +3,11 @@
 //
 // A failing run is shrunk and printed step by step. `RAFTFOLD_RUNS` sets the runs per profile and `RAFTFOLD_SEED` the
 // seed.
-import { describe, it } from "@std/testing/bdd";
 import { assertEverythingHappened, countEvents, type EventCounts } from "./event_counts.ts";
 import { assertHolds, budget } from "./run.ts";
 import { PROFILES, schedules } from "./schedule.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 Deno.test("The properties of Figure 3 hold in two schedules of each profile", () => {
   for (const profile of PROFILES) assertHolds(schedules(profile, 120), { seed: 1, runs: 2 }, []);

@@ -1,6 +1,5 @@
 // The reducer never mutates an existing node, message or outbox.
 import { assert, assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { entryAt } from "../../../core/entry.ts";
 import { type Message, type Node, type Outbox, proposal, type Step, step } from "../../../core/mod.ts";
@@ -16,6 +15,7 @@ import { World } from "./world.ts";
 import { times } from "../../support/times.ts";
 import type { Reducer } from "../cluster/cluster.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("A run whose nodes, messages and outboxes are all frozen", LANDING, () => {
   it("equals the unfrozen run", () => {

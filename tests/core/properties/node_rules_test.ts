@@ -1,6 +1,5 @@
 // Checks the invariants in random schedules of clusters that run with the options of `startNode`.
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { assertFreshRead } from "../../../effects/checks/invariants/reads.ts";
 import type { Check } from "./check.ts";
@@ -8,6 +7,7 @@ import { assertAlways, budget, run } from "./run.ts";
 import { NODE_PROFILES, schedules } from "./schedule.ts";
 import { nodeSetups } from "./setups.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 /** Checks that reads without a round see every commit, and notes which rules were used. */
 function observer(seen: Set<string>): Check {

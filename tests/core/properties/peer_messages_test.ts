@@ -2,7 +2,6 @@
 //
 // Heartbeats, snapshots and false claims within the log are trusted, because the node cannot check them.
 import { assert, assertEquals, AssertionError, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt } from "../../../core/entry.ts";
@@ -14,6 +13,7 @@ import { arbitraries, BROKEN, HUGE } from "./messages.ts";
 import { nodesOfEachRole } from "./pool.ts";
 import { budget } from "./run.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 interface Stepped {
   readonly before: Node;

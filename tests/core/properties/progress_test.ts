@@ -1,6 +1,5 @@
 // Checks progress from every state of random schedules. The other property tests check it from their last state.
 import { assertEquals, assertThrows } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
 import { type Change, type ConfChange, NODE_OPTIONS } from "../../../core/mod.ts";
@@ -13,6 +12,7 @@ import { maskOf, Scenario } from "./scenario.ts";
 import { PLAIN, type Setup } from "./setup.ts";
 import { nodeSetups } from "./setups.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("With the rules of a running node, a healthy quorum serves after healing the network", () => {
   for (const profile of NODE_PROFILES) {

@@ -5,7 +5,7 @@ import { buildLoggedTimeline } from "../../../effects/debugger/timeline/logged_t
 import { storiesByTest } from "../../../effects/debugger/timeline/test_stories.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { inFolder } from "../../support/directory.ts";
-import { RELEASE } from "../../support/tiers.ts";
+import { RELEASE, tieredTest } from "../../support/tiers.ts";
 
 const STATE = "vote=0 elapsed=0 commit=0 last=1 log=[1/2] match=map[7:0 8:0]";
 const FIELDS = "LogTerm:0 Index:0 Entries:[] Commit:0 Snapshot:<nil> Reject:false";
@@ -32,7 +32,7 @@ Deno.test("each test has its own timeline, the failed one first, and a missing s
   ]);
 });
 
-Deno.test({
+tieredTest({
   ...RELEASE,
   ...inBrowser("the page opens the failed test and switches to another", (page) =>
     inFolder(async (folder) => {

@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { checkLog } from "../../../effects/logs/public.ts";
 import { framesOf, PRESETS } from "../../../effects/debugger/viewer/playground/presets.ts";
 import { nextFrame, toDenoTest } from "../../../effects/debugger/viewer/playground/run.ts";
 import { createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 /** The cluster at the end of each chapter, and all explanations. */
 function play(id: string): { ends: TestCluster[]; text: string } {

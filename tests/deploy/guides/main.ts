@@ -1,6 +1,6 @@
 // `deno task test:deploy`: follows the deployment guides under a real Docker engine and a real Kubernetes cluster.
 //
-// The parts use `node:assert`, because `@std/assert` loads support/guard.ts, which would end the cleanup after Ctrl-C.
+// The parts must not load support/guard.ts, which would end the cleanup after Ctrl-C.
 //
 // The task builds the images of `docs/deploy` and follows the guides while a client writes. It reads the commands from
 // them, and changes only the names of the images. Its three parts are RaftKV under Compose, RaftKV's StatefulSet and

@@ -4,6 +4,7 @@ import { sharedDirectory } from "../../support/directory.ts";
 import { waitFor } from "../../support/wait.ts";
 import type { WorkerEvent } from "./job_worker.ts";
 import { bundled, type Runtime, RUNTIMES } from "../replicate/runtimes.ts";
+import { spawnChild } from "../../support/children.ts";
 
 export interface WorkerProcess {
   readonly options: object;
@@ -33,7 +34,7 @@ export class JobWorkers {
       JSON.stringify(options),
     ];
     const pipes = { stdin: "piped", stdout: "piped", stderr: "piped" } as const;
-    const child = new Deno.Command(command, { args, cwd: this.directory, ...pipes }).spawn();
+    const child = spawnChild(new Deno.Command(command, { args, cwd: this.directory, ...pipes }));
     const input = child.stdin.getWriter();
     const worker: WorkerProcess = {
       options,

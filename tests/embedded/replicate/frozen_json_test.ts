@@ -1,11 +1,11 @@
 import { assertEquals, assertLess, assertStrictEquals, assertThrows } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { runInNewContext } from "node:vm";
 import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import { TimeSlice } from "../../../effects/base/clock/clock.ts";
 import { FrozenJson, NotJson, serialize } from "../../../effects/embedded/replicate/frozen_json.ts";
 import { times } from "../../support/times.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 /** Equal for two values exactly if their contents, key order and shared objects are. */
 const shape = (root: unknown): string => [...serialize({ root })].join("");

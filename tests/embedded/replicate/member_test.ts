@@ -1,9 +1,9 @@
 import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { memoryStorage, runOnLeader, StartFailure } from "../../../effects/mod.ts";
 import { type MemberOptions, replicate, type ReplicateOptions } from "../../../effects/embedded/mod.ts";
 import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 

@@ -1,5 +1,4 @@
 import { assertEquals, assertLess, assertRejects, assertStrictEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { spy } from "@std/testing/mock";
 import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
@@ -7,6 +6,7 @@ import { replicate, type ReplicateOptions, StoreError } from "../../../effects/e
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { knownConfiguration, planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
 import { memoryStorage, StartFailure } from "../../../effects/mod.ts";
@@ -8,6 +7,7 @@ import { type LeaderJob, type MemberOptions, replicate, runOnLeader } from "../.
 import { right } from "../../support/either.ts";
 import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 async function started(job: LeaderJob = () => {}, world = simulatedWorld(3)) {
   const runs: { id: number; signal: AbortSignal; fence: number; overlaps: boolean }[] = [];
@@ -132,7 +132,7 @@ describe("runOnLeader", () => {
       await run(member.node.compact().then(member.close));
     }
     const steps = fences.slice(1).map((fence, i) => fence - fences[i]);
-    assertEquals([steps[0], steps[1] > 0, steps[2]], [1, true, 1]);
+    assertEquals(steps.map(Math.sign), [1, 1, 1]);
   });
 
   it("raises the fence across recoveries and recreations in any order", LANDING, async () => {

@@ -1,5 +1,4 @@
 import { assertEquals, assertLessOrEqual, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as t from "io-ts";
 import { jsonCodec, memoryStorage, startNode } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
@@ -18,6 +17,7 @@ import { times } from "../../support/times.ts";
 import { foundingByMajority } from "../../runtime/node/forming/by_majority.ts";
 import { simulatedWorld } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const add = (sum: number, by: number): number => sum + by;
 

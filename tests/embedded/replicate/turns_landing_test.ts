@@ -6,7 +6,6 @@
 // - 2: the previous commit's index to a follower, and its batch to the leader. Needed for running each action in the
 //   process that dispatched it.
 import { assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { wait } from "../../../effects/base/clock/clock.ts";
@@ -15,6 +14,7 @@ import type { StoreNode } from "../../../effects/embedded/replicate/store_machin
 import { Turns } from "../../../effects/embedded/replicate/turns.ts";
 import { simulatedWorld } from "./world.ts";
 import { RELEASE } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 type Counter = ReplicatedStore<number, number>;
 

@@ -1,10 +1,10 @@
 // Compares RaftKV with redis-server 7.0 on seeded random requests.
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { times } from "../../support/times.ts";
 import { hasRedis, withBothServers } from "../redis/real_clients.ts";
 import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
 import { LANDING, RELEASE } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 type Ask = (...words: string[]) => Promise<string>;
 

@@ -1,6 +1,5 @@
 // What Redis cannot serve as a reference for: limits, costs, cleanup and replicated session state.
 import { assert, assertEquals, assertGreater, assertLess, assertMatch, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { spy, stub } from "@std/testing/mock";
 import { plainSet } from "../../../effects/kv/commands/strings.ts";
 import { fromLatin1 } from "../../../effects/kv/engine/words.ts";
@@ -14,6 +13,7 @@ import { times } from "../../support/times.ts";
 import { KEYED_COMMANDS, RandomRequests } from "./random_requests.ts";
 import { callOf, plain, Replica, type Words } from "./replica.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 const TOO_LONG = "('x'):rep(1e9)";

@@ -1,10 +1,10 @@
 // The replicated limits on a request.
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import type { ClusterLimits, KvCommand } from "../../../effects/kv/mod.ts";
 import { callOf, plain, Replica, type Words } from "./replica.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const MIB = 1 << 20;
 const cf = "default";

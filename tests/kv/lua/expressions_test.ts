@@ -1,8 +1,8 @@
 // Runs each line of `expressions.txt` as a script on RaftKV and on redis-server.
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { hasRedis, withBothServers } from "../redis/real_clients.ts";
 import { RELEASE } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("Lua compared with redis-server", { ...RELEASE, ignore: !await hasRedis() }, () => {
   it("gives the same results and errors", () =>

@@ -1,6 +1,5 @@
 // The counted B+tree, compared with an array.
 import { assertEquals, assertGreater } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { asLatin1, fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import { Journal } from "../../../effects/kv/machine/journal.ts";
 import { Pages } from "../../../effects/kv/machine/pages.ts";
@@ -10,6 +9,7 @@ import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("Tree", LANDING, () => {
   for (const isKeyed of [true, false]) {

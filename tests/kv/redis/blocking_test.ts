@@ -1,6 +1,5 @@
 // Blocking pops and reads.
 import { assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { mayGrow } from "../../../effects/kv/machine/growth.ts";
@@ -8,6 +7,7 @@ import { callOf } from "../engine/replica.ts";
 import type { FakeSocket } from "./fake_socket.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 function withClients(name: string, test: (setup: Setup, ...clients: FakeSocket[]) => Promise<void>): void {
   it(name, async () => {

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { splitAddress } from "../../../effects/kv/redis/context.ts";
 import { type RespServer, respServer } from "../../../effects/kv/redis/mod.ts";
 import { right } from "../../support/either.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, tieredTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { FakeNode, rejection } from "../fake_node.ts";
 import { type ProgramResult, run, withProgram } from "./real_clients.ts";
@@ -41,7 +41,7 @@ function cli(port: number, args: readonly string[], input = ""): Promise<Program
   return run("redis-cli", ["-p", String(port), "-a", PASSWORD, "--no-auth-warning", ...args], input);
 }
 
-Deno.test(
+tieredTest(
   await testWith("redis-cli", "runs commands", async (port) => {
     const expected: readonly (readonly [args: readonly string[], out: string])[] = [
       [["SET", "k", "v"], "OK"],
@@ -63,7 +63,7 @@ Deno.test(
   }),
 );
 
-Deno.test(
+tieredTest(
   await testWith("redis-cli", "reads commands from its input and shows their docs", async (port) => {
     const { out } = await cli(port, [], 'SET "a b" "c\\x00d"\nGET "a b"\nQUIT\n');
     assertEquals(out, "OK\nc\0d\n");
@@ -74,14 +74,14 @@ Deno.test(
   }),
 );
 
-Deno.test(
+tieredTest(
   await testWith("redis-cli", "is rejected without the password", async (port) => {
     const { out } = await run("redis-cli", ["-p", String(port), "--no-raw", "GET", "k"]);
     assertEquals(out.trimEnd(), "(error) NOAUTH Authentication required.");
   }),
 );
 
-Deno.test(
+tieredTest(
   await testWith("redis-cli", "bulk-loads keys with --pipe", async (port) => {
     const lines = Array.from({ length: 3_000 }, (_, i) => `SET key:${i} ${i}\r\n`).join("");
     assertMatch((await cli(port, ["--pipe"], lines)).out, /errors: 0, replies: 3000/);
@@ -93,7 +93,7 @@ Deno.test(
 );
 
 for (const [depth, clients] of [[1, 20], [16, 20]]) {
-  Deno.test(
+  tieredTest(
     await testWith("redis-benchmark", `runs, ${depth} requests at a time`, async (port) => {
       const args = [
         "-p",

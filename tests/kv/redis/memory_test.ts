@@ -1,6 +1,5 @@
 // The server's side of the memory limits.
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import type { Ran } from "../../../effects/kv/machine/command.ts";
 import { shareBudget } from "../../../effects/kv/share_budget.ts";
@@ -8,6 +7,7 @@ import { right } from "../../support/either.ts";
 import { callOf } from "../engine/replica.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const MIB = 1 << 20;
 const partialSet = (bytes: number): string => `*3\n$3\nSET\n$1\nk\n$${bytes}\n${"v".repeat(bytes - 1)}`;

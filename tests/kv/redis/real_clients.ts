@@ -7,6 +7,7 @@ import { FakeNode } from "../fake_node.ts";
 import { bytes, characters, request } from "./test_client.ts";
 import { sharedDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
+import { spawnChild } from "../../support/children.ts";
 
 export interface ProgramResult {
   readonly code: number;
@@ -52,13 +53,15 @@ export async function startRedis(): Promise<Redis> {
   const folder = sharedDirectory();
   const [hostname, port] = freeAddresses(1)[0].split(":");
   const connect = () => Deno.connect({ hostname, port: Number(port) });
-  const child = new Deno.Command("redis-server", {
-    args: ["--bind", hostname, "--port", port, "--dir", folder, "--save", "", "--daemonize", "no", "--hz", "500"],
-    env: { LC_ALL: "C" },
-    stdin: "null",
-    stdout: "piped",
-    stderr: "null",
-  }).spawn();
+  const child = spawnChild(
+    new Deno.Command("redis-server", {
+      args: ["--bind", hostname, "--port", port, "--dir", folder, "--save", "", "--daemonize", "no", "--hz", "500"],
+      env: { LC_ALL: "C" },
+      stdin: "null",
+      stdout: "piped",
+      stderr: "null",
+    }),
+  );
   await ready(child.stdout);
   let connection = await connect();
   return {

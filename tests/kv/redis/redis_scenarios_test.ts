@@ -3,6 +3,7 @@ import { assertEquals } from "@std/assert";
 import { type Scenario, SCENARIOS } from "./redis_scenarios.ts";
 import { startRedis, withProgram } from "./real_clients.ts";
 import { TestClient } from "./test_client.ts";
+import { tieredTest } from "../../support/tiers.ts";
 
 for (const scenario of SCENARIOS) {
   Deno.test(`RESP: ${scenario.name} matches Redis`, async () => {
@@ -11,7 +12,7 @@ for (const scenario of SCENARIOS) {
   });
 }
 
-Deno.test(
+tieredTest(
   await withProgram("redis-server", "RESP: redis-server gives the recorded replies", async () => {
     const redis = await startRedis();
     try {

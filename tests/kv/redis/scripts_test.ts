@@ -1,6 +1,6 @@
 // Lua scripts, sent through the server.
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest, tieredTest } from "../../support/tiers.ts";
 import { startRedis, withProgram } from "./real_clients.ts";
 import { bytes, characters, request, TestClient } from "./test_client.ts";
 
@@ -106,7 +106,7 @@ const ENDLESS: readonly string[] = [
   "return ('a'):rep(2000000000)",
 ];
 
-Deno.test(
+tieredTest(
   await withProgram("redis-server", "redis-server gives the expected script replies", async () => {
     const redis = await startRedis();
     const evaluate = async (script: string): Promise<string> =>

@@ -6,7 +6,7 @@ import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { holdSpareFiles, withSpareFiles } from "../../../effects/base/platform/spare_files.ts";
 import type { Logger } from "../../../effects/base/logging/logger.ts";
 import { freeAddresses } from "../../support/ports.ts";
-import { RELEASE } from "../../support/tiers.ts";
+import { RELEASE, tieredTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { spawnProcess } from "../../support/process.ts";
@@ -49,7 +49,7 @@ test("idle HTTP connections are closed beyond the client limit", async () => {
   limit.close();
 });
 
-Deno.test(
+tieredTest(
   "watches are refused before they make the HTTP port unusable",
   { ...RELEASE, ignore: Deno.build.os === "windows" },
   async () => {

@@ -1,7 +1,7 @@
 // The database's worker thread in a process without free file descriptors.
 import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { RELEASE } from "../../support/tiers.ts";
+import { RELEASE, tieredTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess } from "../../support/process.ts";
 
@@ -28,7 +28,7 @@ const PROGRAM = `
   console.log("durable at " + durable + ", snapshot of " + chunks.length + " chunk");
 `;
 
-Deno.test(
+tieredTest(
   "the store waits for file descriptors",
   { ...RELEASE, ignore: Deno.build.os === "windows" },
   async () => {

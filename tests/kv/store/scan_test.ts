@@ -1,5 +1,4 @@
 import { assertEquals, assertLess } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { bytes } from "../../support/bytes.ts";
@@ -9,6 +8,7 @@ import { OrderedMap } from "../../../effects/kv/store/ordered_map.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { withSqlite } from "./sqlite_support.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("scans over unflushed writes", () => {
   it(

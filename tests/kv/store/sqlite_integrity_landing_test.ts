@@ -10,7 +10,6 @@ import {
   assertThrows,
 } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { describe, it } from "@std/testing/bdd";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { bytes } from "../../support/bytes.ts";
@@ -25,6 +24,7 @@ import { collect } from "./kv_support.ts";
 import { openSqlite, withSqlite } from "./sqlite_support.ts";
 import { inFolder } from "../../support/directory.ts";
 import { RELEASE } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const NUMBERS = Array.from({ length: 60 }, (_, i) => i + 10);
 const valueOf = (n: number) => bytes(`value${n}`.padEnd(400));

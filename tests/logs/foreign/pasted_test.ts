@@ -1,6 +1,5 @@
 /** Logs as people paste them: cut short, coloured, with prefixes, and starting anywhere. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { explainLoggedTerms, loggedTerms } from "../../../effects/debugger/explain/logged.ts";
 import { checkLog } from "../../../effects/logs/public.ts";
 import { replayLogs } from "../../../effects/logs/read_log.ts";
@@ -8,6 +7,7 @@ import { describeReport } from "../../../effects/logs/report/describe_report.ts"
 import { right } from "../../support/either.ts";
 import { etcdElection, eventsIn, violationsIn } from "./samples.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 function hintsIn(lines: readonly string[]): readonly string[] {
   return right(checkLog(lines)).hints.map(({ kind, message }) => `${kind}: ${message}`);

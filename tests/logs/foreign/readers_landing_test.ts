@@ -1,6 +1,5 @@
 /** Reading the logs of TinyKV and etcd. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { ForeignReader } from "../../../effects/logs/foreign/formats/foreign_reader.ts";
@@ -14,6 +13,7 @@ import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
 import { etcdElection, etcdStart, hashicorpElection, hashicorpStart, RAFT_RS, TRANSCRIPT } from "./samples.ts";
 import { RELEASE } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 /** One append in every format. Its second entry holds the bytes `>}"` and 0xff. */
 const APPENDS = [

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { type ClientWatchEvent, connect, type Fetch } from "../../../effects/runtime/client/mod.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
@@ -10,6 +9,7 @@ import { Counter } from "../node/counter.ts";
 import { left, right } from "../../support/either.ts";
 import { codec, ServedCluster } from "./served.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 /** Collects commands, the types of other events, and "end". */
 function collect(events: AsyncIterable<ClientWatchEvent<number, number>>): readonly (number | string)[] {

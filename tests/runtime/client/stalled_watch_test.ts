@@ -1,10 +1,10 @@
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import type { ClientWatchEvent, Logger } from "../../../effects/runtime/client/mod.ts";
 import { right } from "../../support/either.ts";
 import { Cluster } from "../node/cluster.ts";
 import { ServedCluster } from "./served.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 /** Collects commands, rejection reasons, other event types, and how the watch ended. */
 function collect(events: AsyncIterable<ClientWatchEvent<number, number>>): readonly (number | string)[] {

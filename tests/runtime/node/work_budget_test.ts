@@ -29,7 +29,6 @@
 //
 // A batch needs the same 39 calls as a single write.
 import { assertEquals, assertLessOrEqual } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { type Clock, wait } from "../../../effects/base/clock/clock.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { NodeSettings } from "../../../effects/runtime/node/contract/settings.ts";
@@ -44,6 +43,7 @@ import { pipeWorld } from "../transport/pipes.ts";
 import type { CounterNode } from "./cluster.ts";
 import { Counter } from "./counter.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const IDS = [1, 2, 3];
 

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { LANDING } from "../../support/tiers.ts";
 import manifest from "../../../deno.json" with { type: "json" };
 import { status } from "../../../effects/cli/cluster/status.ts";
@@ -8,6 +7,7 @@ import type { ClusterStatus } from "../../../effects/runtime/status/cluster_stat
 import { left, right } from "../../support/either.ts";
 import { isGranted } from "../../support/permissions.ts";
 import { servedKv, TOKEN } from "./served_kv.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const brief = (
   { failureTolerance, health, members }: ClusterStatus,

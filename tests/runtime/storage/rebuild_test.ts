@@ -1,5 +1,4 @@
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
@@ -11,6 +10,7 @@ import { times } from "../../support/times.ts";
 import { contentOf, FOLDER, make, open, put, segmentsOn } from "./opening.ts";
 import { entriesOf, persistOf, snapshotOf } from "./persists.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 const SMALL = { segmentBytes: 1024 };
 const LAST = { index: 20, term: 10 };

@@ -1,5 +1,4 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { afterEach, beforeEach, describe, it } from "@std/testing/bdd";
 import { X509Certificate } from "node:crypto";
 import { isSignedBy } from "../../../effects/runtime/transport/tls/certificate.ts";
 import { isGranted } from "../../support/permissions.ts";
@@ -7,6 +6,7 @@ import { type Authority, type Certificate, makeAuthority, makeCertificate } from
 import { type Folder, makeFolder, tlsWorld } from "./tls_world.ts";
 import { isConnected, start, startCluster, stop } from "./world.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { afterEach, beforeEach, describe, it } from "../../support/bdd.ts";
 
 const NAMES = ["node-1.raftfold", "node-2.raftfold"];
 

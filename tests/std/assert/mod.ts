@@ -3,7 +3,6 @@
 // It has the signatures of the real package, and an assertion that fails there must fail here. Values are equal only if
 // both the real package's rules (`same_members.ts`) and `node:assert/strict` say so, and unequal only if both say so.
 // `deno task test` uses the real package if it can.
-import "../../support/guard.ts";
 import nodeAssert from "node:assert/strict";
 import { inspect, isDeepStrictEqual } from "node:util";
 import { haveSameMembers } from "./same_members.ts";

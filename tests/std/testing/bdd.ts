@@ -1,16 +1,12 @@
 // An offline stand-in for the part of `jsr:@std/testing/bdd` that the tests use. As in the real package, a top-level
-// `describe` is one Deno test and everything inside it is a step. Unlike the real package, it selects steps by
-// their tier.
-import "../../support/guard.ts";
-import { applySelection, latestTier, type Tier, TIERS } from "../../support/tiers.ts";
-
+// `describe` is one Deno test and everything inside it is a step.
 type Options = Omit<Deno.TestStepDefinition, "name" | "fn">;
-type Test = Deno.TestStepDefinition & { readonly tier?: Tier };
+type Test = Deno.TestStepDefinition;
 type Hook = () => void | Promise<void>;
 type Body = (t: Deno.TestContext) => void | Promise<void>;
 type Args<F> = [name: string, fn: F] | [name: string, options: Options, fn: F];
 type HookName = "beforeAll" | "afterAll" | "beforeEach" | "afterEach";
-type Suite = Record<HookName, Hook[]> & { readonly tier: Tier; readonly steps: Test[]; hasOmittedSteps?: boolean };
+type Suite = Record<HookName, Hook[]> & { readonly steps: Test[] };
 
 /** The suites that are being declared, outermost first. */
 const open: Suite[] = [];
@@ -18,8 +14,7 @@ const open: Suite[] = [];
 /** Declares a suite. */
 export function describe(...args: Args<() => void>): void {
   const { fn, ...options } = parse(args);
-  const tier = latestTier(options.tier, open.at(-1)?.tier);
-  const suite: Suite = { tier, steps: [], beforeAll: [], afterAll: [], beforeEach: [], afterEach: [] };
+  const suite: Suite = { steps: [], beforeAll: [], afterAll: [], beforeEach: [], afterEach: [] };
   open.push(suite);
   try {
     const returned: unknown = fn();
@@ -27,14 +22,8 @@ export function describe(...args: Args<() => void>): void {
   } finally {
     open.pop();
   }
-  if (suite.hasOmittedSteps && suite.steps.length === 0) {
-    for (const outer of open) outer.hasOmittedSteps = true;
-    return;
-  }
   register({
     ...options,
-    // A suite runs whenever one of its steps does.
-    tier: TIERS.find((each) => suite.steps.some((step) => step.tier === each)) ?? tier,
     fn: (t) =>
       around(suite.beforeAll, suite.afterAll, async () => {
         for (const step of suite.steps) await t.step(step);
@@ -73,16 +62,14 @@ function hook(name: HookName): (fn: Hook) => void {
   };
 }
 
-function parse<F>(args: Args<F>): Options & { name: string; fn: F; tier?: Tier } {
+function parse<F>(args: Args<F>): Options & { name: string; fn: F } {
   return args.length === 2 ? { name: args[0], fn: args[1] } : { ...args[1], name: args[0], fn: args[2] };
 }
 
 function register(test: Test): void {
   const suite = open.at(-1);
-  if (suite === undefined) return Deno.test(test);
-  const step = applySelection({ ...test, tier: latestTier(test.tier, suite.tier) });
-  if (step === null) suite.hasOmittedSteps = true;
-  else suite.steps.push(step);
+  if (suite === undefined) Deno.test(test);
+  else suite.steps.push(test);
 }
 
 async function around(before: readonly Hook[], after: readonly Hook[], body: Hook): Promise<void> {

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertNotEquals, assertThrows } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../../core/entry.ts";
@@ -9,6 +8,7 @@ import { seededRandom } from "../../../effects/base/random/random.ts";
 import { ClusterViolation, createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
 import { times } from "../../support/times.ts";
 import { LANDING } from "../../support/tiers.ts";
+import { describe, it } from "../../support/bdd.ts";
 
 describe("test cluster", () => {
   it("elects a new leader when the old one is partitioned, and deposes the old one after healing", () => {

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { MessageReader } from "../../../effects/testing/fuzz/messages.ts";
 import { ROOT } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { RELEASE, runsReleaseTests } from "../../support/tiers.ts";
+import { RELEASE, runsReleaseTests, tieredTest } from "../../support/tiers.ts";
 import { runProcess } from "../../support/process.ts";
 
 const version = runsReleaseTests
@@ -97,7 +97,7 @@ async function checkAdapters(): Promise<void> {
   assertMatch(stdout, /deadlock: the mutex locked at .*lock_test\.go:2 /);
 }
 
-Deno.test("the Go adapters are formatted and vetted, show bare heartbeats and verdicts, and locate a deadlock", {
+tieredTest("the Go adapters are formatted and vetted, show bare heartbeats and verdicts, and locate a deadlock", {
   ...RELEASE,
   ignore: !hasGo,
 }, checkAdapters);

@@ -3,6 +3,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { isInstance } from "../../../effects/base/realm.ts";
 import { linesOf } from "../../support/lines.ts";
+import { spawnChild } from "../../support/children.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
 export interface ReadyLine {
@@ -45,7 +46,7 @@ export class NodeProcess {
 
   constructor({ command, log }: NodeProcessOptions) {
     const [program, ...args] = command;
-    this.#child = new Deno.Command(program, { args, stdin: "null", stdout: "piped", stderr: "piped" }).spawn();
+    this.#child = spawnChild(new Deno.Command(program, { args, stdin: "null", stdout: "piped", stderr: "piped" }));
     this.pid = this.#child.pid;
     const file = Deno.openSync(log, { create: true, append: true });
     const ready = Promise.withResolvers<Either<string, ReadyLine>>();
@@ -120,7 +121,7 @@ function killOnParentExit(pid: number): { readonly end: () => Promise<void> } {
   // The shell ignores Ctrl-C because it must outlive this program.
   const script = 'trap "" HUP INT TERM; while read -r _; do :; done; kill -KILL "$0"';
   const args = ["-c", script, String(pid)];
-  const guard = new Deno.Command("sh", { args, stdin: "piped", stdout: "null", stderr: "null" }).spawn();
+  const guard = spawnChild(new Deno.Command("sh", { args, stdin: "piped", stdout: "null", stderr: "null" }));
   return {
     async end() {
       sendSignal("SIGKILL", guard); // before closing stdin, which would trigger the kill

@@ -1,6 +1,5 @@
 /** The first finding on a home-made Raft with one ordinary bug names that bug. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../../effects/logs/public.ts";
 import { describeReport } from "../../../../effects/logs/report/describe_report.ts";
 import { right } from "../../../support/either.ts";
@@ -8,6 +7,7 @@ import { LANDING, RELEASE } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { firstTerm, send } from "../../rpc_lines.ts";
 import { homemadeRun } from "./homemade_raft.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 /** The first hint or violation with its cause, or an empty string. */
 function firstFinding(bug: string, seed: number): string {

@@ -1,6 +1,5 @@
 /** The verdict on a run does not depend on how it is printed. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import type { LogReport } from "../../../../effects/logs/public.ts";
 import { isHandlerHint } from "../../../../effects/logs/check/hints/kinds.ts";
 import { LANDING, RELEASE } from "../../../support/tiers.ts";
@@ -8,6 +7,7 @@ import { times } from "../../../support/times.ts";
 import { PLAIN, randomConvention, reportOn } from "./conventions.ts";
 import { simulate } from "./homemade_raft.ts";
 import { MUTANTS, randomFrom, randomRun } from "./runs.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 /** The hints that claim a wrong answer. The others describe lost messages, which these runs do have. */
 const ACCUSING = /^(?:wrong-|term-|match-rejected|entries-truncated|vote-refused)/;

@@ -1,12 +1,12 @@
 /** Maelstrom's logs, the errors that programs print, and what the report says about gaps. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { checkLog } from "../../../../effects/logs/public.ts";
 import { describeReport } from "../../../../effects/logs/report/describe_report.ts";
 import { right } from "../../../support/either.ts";
 import { eventsIn, violationsIn } from "../samples.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 function vote(from: number, to: number, term: number, [lastLogIndex, lastLogTerm] = [0, 0]): string {
   const request = { term, candidateId: from, lastLogIndex, lastLogTerm };

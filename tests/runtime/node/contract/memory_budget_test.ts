@@ -1,5 +1,4 @@
 import { assertEquals, assertLess, assertLessOrEqual, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { Log } from "../../../../core/log.ts";
 import { heapWarning, needsCollection } from "../../../../effects/kv/serve/garbage_limit.ts";
@@ -9,6 +8,7 @@ import { entriesOf } from "../../storage/persists.ts";
 import { Cluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 const MIB = 2 ** 20;
 

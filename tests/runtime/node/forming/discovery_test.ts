@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { silentLogger } from "../../../../effects/base/logging/logger.ts";
@@ -16,6 +15,7 @@ import { times } from "../../../support/times.ts";
 import { alarmsOf, type CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 const PEERS = ["a", "b", "c"];
 

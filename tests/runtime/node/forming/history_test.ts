@@ -1,5 +1,4 @@
 import { assertArrayIncludes, assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Backup, openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
@@ -17,6 +16,7 @@ import { alarmsOf } from "../cluster.ts";
 import { foundingByMajority } from "./by_majority.ts";
 import { Fleet } from "./fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 async function backUp(fleet: Fleet): Promise<Backup> {
   const file = right(await fleet.waitFor(fleet.node(1).backup()));

@@ -1,5 +1,4 @@
 import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import { firstTermOfEpoch } from "../../../../effects/runtime/node/state/cluster_record.ts";
 import { readLegacyMetadata } from "../../../../effects/runtime/node/state/legacy_records.ts";
@@ -12,6 +11,7 @@ import { Writer } from "../../../../effects/wire/writer.ts";
 import { left, right } from "../../../support/either.ts";
 import { Fleet } from "./fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 describe("versions", () => {
   it("a new cluster has its version before the first command, whenever its first leader crashes", LANDING, async () => {

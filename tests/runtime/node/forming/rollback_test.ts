@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { loadMetadata, saveMetadata, withPeer } from "../../../../effects/runtime/node/state/metadata.ts";
 import { right } from "../../../support/either.ts";
 import { Fleet } from "./fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 /** Only nodes 1 and 3 get the second write. Then node 1 stops and node 3 is rolled back. Returns its real disk. */
 async function rollBack(fleet: Fleet) {

@@ -4,7 +4,6 @@
 // each for the pre-vote, the vote, the leader's first entry and the write. It waits for four fsyncs in a row: the two
 // votes and the two entries.
 import { assertEquals, assertGreaterOrEqual, assertLess, assertLessOrEqual } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
@@ -19,6 +18,7 @@ import { pipeWorld } from "../../transport/pipes.ts";
 import type { CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 type Settings = Partial<Omit<NodeSettings<never, never, never, never>, "stateMachine">>;
 

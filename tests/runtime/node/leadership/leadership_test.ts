@@ -1,5 +1,4 @@
 import { assertEquals, assertGreater, assertNotEquals, assertThrows } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
@@ -7,6 +6,7 @@ import { left, right } from "../../../support/either.ts";
 import type { Cluster, CounterNode } from "../cluster.ts";
 import { applyValve, ledByNode1, Valve } from "../faults.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 /** Loops over `whileLeader` on nodes and records who is working. */
 class Workers {

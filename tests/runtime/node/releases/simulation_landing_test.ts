@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { defineMachine, type Random, stateMachineOf } from "../../../../effects/mod.ts";
 import { simulate, SimulationFailure } from "../../../../effects/testing/sim/simulate.ts";
-import { RELEASE } from "../../../support/tiers.ts";
+import { RELEASE, tieredTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { CHARGE, FIRST_ALONE, migrate, PLAIN, RULES, SECOND } from "./billing.ts";
 
@@ -56,7 +56,7 @@ const HARD_SEEDS: Readonly<Record<string, number>> = {
 };
 
 for (const [name, seed] of Object.entries(HARD_SEEDS)) {
-  Deno.test(`a rollout passes if ${name}`, RELEASE, async () => {
+  tieredTest(`a rollout passes if ${name}`, RELEASE, async () => {
     const app = { machine: () => stateMachineOf(SECOND), command, query: () => null };
     const { requests } = await simulate(app, { seeds: [seed], seconds: 20, shrinkRuns: 0 });
     assertGreater(requests.answered, 0);

@@ -1,11 +1,16 @@
 import { assertEquals, assertGreater, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
-import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
+import { ABILITIES } from "../../../../effects/base/abilities.ts";
 import { StoreFailure } from "../../../../effects/kv/store/store.ts";
+import {
+  machineAbilities,
+  type Obstacle,
+  PLAIN_MACHINE,
+  PLAIN_STATE,
+  stateAbilities,
+} from "../../../../effects/machine/abilities.ts";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
 import { type MemoryDisk, memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
-import { DISCARD_STATE, DISK_USE } from "../../../../effects/runtime/node/contract/disk_reserve.ts";
-import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../../../effects/runtime/node/contract/obstacle.ts";
 import { nextSteps } from "../../../../effects/runtime/findings/next_steps.ts";
 import { DISK_USES } from "../../../../core/disk/writes.ts";
 import type { Restored } from "../../../../effects/machine/state_machine.ts";
@@ -16,13 +21,22 @@ import { left, right } from "../../../support/either.ts";
 import { alarmsOf, Cluster } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { afterEach, describe, it } from "../../../support/bdd.ts";
 
 const CAPACITY = 1_000_000;
 const PIECE = 50_000;
 
 /** A durable counter whose state takes one piece of its disk per unit. Negative commands free space. */
 class StoredCounter extends Counter {
-  readonly durability = { index: 0, records: [], durable: () => this.#index, sync: () => Promise.resolve(this.#index) };
+  // Copies, because tests change them.
+  readonly [ABILITIES] = { ...PLAIN_MACHINE };
+  readonly durability = {
+    [ABILITIES]: { ...PLAIN_STATE },
+    index: 0,
+    records: [],
+    durable: () => this.#index,
+    sync: () => Promise.resolve(this.#index),
+  };
   openSnapshots = 0;
   #index = 0;
 
@@ -112,7 +126,7 @@ describe("a cluster on small disks", LANDING, () => {
 
   function obstruct(obstacle: Partial<Obstacle> | null): Promise<void> {
     const usual = { cause: "connection", blocksWrites: false, walPath: "kv/pairs-1.db-wal", walBytes: 0 };
-    Object.assign(machines[1].durability, { [OBSTACLE]: () => obstacle && { ...usual, ...obstacle } });
+    Object.assign(stateAbilities(machines[1].durability), { obstacle: () => obstacle && { ...usual, ...obstacle } });
     return cluster.clock.advance(15_000);
   }
 
@@ -221,8 +235,9 @@ describe("a cluster on small disks", LANDING, () => {
   async function missCompaction(canDiscard: boolean, compacting = [1, 2]): Promise<void> {
     await setUp(CAPACITY, CAPACITY, CAPACITY);
     for (const machine of machines.slice(1)) {
-      const discard = canDiscard ? () => machine.discard() : undefined;
-      Object.assign(machine.durability, { size: () => machine.value * PIECE, [DISCARD_STATE]: discard });
+      const discard = canDiscard ? () => machine.discard() : null;
+      Object.assign(machine.durability, { size: () => machine.value * PIECE });
+      Object.assign(stateAbilities(machine.durability), { discard });
     }
     right(await add(11));
     await cluster.counts(3, 11);
@@ -336,7 +351,7 @@ describe("a cluster on small disks", LANDING, () => {
   async function exhaustLeader(borrowedBytes: () => number): Promise<void> {
     await setUp(CAPACITY, CAPACITY);
     await cluster.counts(2, right(await add(3)));
-    Object.assign(machines[1].durability, { [BORROWED_BYTES]: borrowedBytes });
+    Object.assign(stateAbilities(machines[1].durability), { borrowedBytes });
     disks[1].open("other", { create: true }).truncate(disks[1].space!("data")!.freeBytes);
     await cluster.clock.advance(1_500);
   }
@@ -399,7 +414,7 @@ describe("a cluster on small disks", LANDING, () => {
     [cluster, disks, machines] = [new Cluster(1), [], []];
     await start(1, CAPACITY, false, { maxWaiting: 1 });
     right(await add(3));
-    Object.assign(machines[1].durability, { [BORROWED_BYTES]: () => Infinity });
+    Object.assign(stateAbilities(machines[1].durability), { borrowedBytes: () => Infinity });
     const large = await proposeOversized(1);
     assertEquals(await add(-1), E.right(2));
     assertMatch(JSON.stringify(await large.result), NO_ROOM);
@@ -408,7 +423,7 @@ describe("a cluster on small disks", LANDING, () => {
   it("a follower repeats a delete only when the leader reports room for it", async () => {
     await exhaustLeader(() => PIECE);
     let attempts = 0;
-    Object.assign(machines[1].durability, { [BORROWED_BYTES]: () => ++attempts * PIECE });
+    Object.assign(stateAbilities(machines[1].durability), { borrowedBytes: () => ++attempts * PIECE });
     const result = cluster.node(2).propose(-1);
     await cluster.clock.advance(1_000);
     assertEquals([machines[1].value, attempts], [3, 1]);
@@ -510,7 +525,9 @@ describe("a cluster on small disks", LANDING, () => {
     Object.assign(machines[1], {
       mayGrow: () => false,
       apply: ({ commands }: { commands: readonly number[] }) => commands,
-      [DISK_USE]: (command: number) => DISK_USES.filter((use) => use !== "keys")[Math.abs(command) - 1],
+    });
+    Object.assign(machineAbilities(machines[1]), {
+      diskUseOf: (command: number) => DISK_USES.filter((use) => use !== "keys")[Math.abs(command) - 1],
     });
     machines[1].codec.command.encode = (command) =>
       new TextEncoder().encode(`${command}`.padEnd(command < 0 ? 4e4 : 0));

@@ -3,7 +3,7 @@
 //
 // `RAFTFOLD_SEED` sets the first seed, and `RAFTFOLD_RUNS` the number of seeds.
 import { assertEquals } from "@std/assert";
-import { LANDING, RELEASE } from "../../../support/tiers.ts";
+import { LANDING, RELEASE, tieredTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { runTightVolumes } from "./tight_volumes/scenario.ts";
 
@@ -15,7 +15,7 @@ const LANDING_SEEDS = [19, 20, 37, 41, 59, 67];
 
 for (const seed of new Set([...LANDING_SEEDS, ...Array.from({ length: RUNS }, (_, i) => FIRST_SEED + i)])) {
   const tier = LANDING_SEEDS.includes(seed) ? LANDING : RELEASE;
-  Deno.test(`snapshots on tight volumes cost neither data nor service (seed ${seed})`, tier, async () => {
+  tieredTest(`snapshots on tight volumes cost neither data nor service (seed ${seed})`, tier, async () => {
     assertEquals(await runTightVolumes(seed), []);
   });
 }

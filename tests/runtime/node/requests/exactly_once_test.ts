@@ -1,5 +1,4 @@
 import { assertEquals, assertGreater } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -16,6 +15,7 @@ import { left, right } from "../../../support/either.ts";
 import { withCluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 describe("at-most-once application", LANDING, () => {
   it("reopens an idle session that idempotency keys have evicted", () =>

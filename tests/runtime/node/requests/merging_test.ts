@@ -1,5 +1,4 @@
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { CommandMerging } from "../../../../effects/machine/state_machine.ts";
@@ -8,6 +7,7 @@ import type { CounterNode } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { ledByNode1 } from "../faults.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 

@@ -1,5 +1,4 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { majorityDate } from "../../../../effects/runtime/node/requests/cluster_clock.ts";
 import type { Batch } from "../../../../effects/machine/state_machine.ts";
 import { LogTime } from "../../../../effects/runtime/session/log_time.ts";
@@ -8,6 +7,7 @@ import type { Cluster, Wishes } from "../cluster.ts";
 import { Counter } from "../counter.ts";
 import { ledByNode1, skewedClock } from "../faults.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 const YEAR_MS = 365 * 86_400_000;
 

@@ -1,5 +1,4 @@
 import { assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import { memoryDisk } from "../../../../effects/base/disk/memory_disk.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
@@ -7,6 +6,7 @@ import { right } from "../../../support/either.ts";
 import type { Cluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 /** A cluster whose leader has just started an fsync that takes `syncMs`. */
 async function duringFsync(syncMs: number): Promise<Cluster> {

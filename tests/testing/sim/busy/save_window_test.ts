@@ -1,10 +1,10 @@
 // A step that outlasts its lease, at the default election timeout.
 import { assert, assertEquals } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { wait } from "../../../../effects/base/clock/clock.ts";
 import type { StoreError } from "../../../../effects/embedded/mod.ts";
 import { BusyFleet, type BusyJob } from "./busy_fleet.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 const DEFAULTS = { size: 3, electionMs: 1_000, heartbeatMs: 100, leaseEndsOnDisconnect: false, ephemeralMember: false };
 

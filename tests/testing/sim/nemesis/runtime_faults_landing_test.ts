@@ -1,12 +1,12 @@
 // Hangs, corruption, wrong clocks and operator actions take effect, and the cluster survives them. The mutants in
 // `mutants/list/runtime.ts` show that the checks can fail.
 import { assertEquals, assertGreater, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { clientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
 import type { PlannedEvent } from "../../../../effects/testing/sim/mod.ts";
 import { counterApp, planOf } from "../setup.ts";
 import { RELEASE } from "../../../support/tiers.ts";
 import { runPlan } from "../strict_changes.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 const at = 2_000;
 

@@ -1,6 +1,5 @@
 // Scripts, WATCH and lists from all nodes under faults, and the checks of their history.
 import { assertEquals, assertGreater, assertLessOrEqual, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { redisSubject } from "../../../../effects/testing/sim/batch/kv_subject.ts";
 import { loadLua } from "../../../../effects/kv/lua/mod.ts";
@@ -12,6 +11,7 @@ import { times } from "../../../support/times.ts";
 import { shortPlan } from "../setup.ts";
 import { runPlan } from "../strict_changes.ts";
 import { RELEASE } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 describe("Redis clients on all nodes", RELEASE, () => {
   it("have a linearizable history under all faults, and lose few jobs with their nodes", async () => {

@@ -1,9 +1,9 @@
 // `leaseEndsOnDisconnect` on the real TCP transport, with simulated sockets and time.
 import { assertEquals, assertGreater, assertLess, assertMatch } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
 import { JobCluster, MAX_LATENCY_MS, PROMISE_MS, type Setup } from "./job_cluster.ts";
 import { FAST_MOVE_MS } from "./run_seed.ts";
 import { LANDING } from "../../../support/tiers.ts";
+import { describe, it } from "../../../support/bdd.ts";
 
 async function settled(setup: Setup = {}): Promise<JobCluster> {
   const cluster = new JobCluster([1, 2, 3].map(() => ({ leaseEndsOnDisconnect: true, ...setup })));
