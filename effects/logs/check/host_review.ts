@@ -12,6 +12,7 @@ import type { LogStep } from "../fold/log_fold.ts";
 import type { LoggedState } from "../fold/state_kind.ts";
 import type { LostSteps } from "../fold/host_contract/lost_steps.ts";
 import { LostSends } from "./lost_sends.ts";
+import { OddTicks } from "./odd_ticks.ts";
 import { TickPace } from "./tick_pace.ts";
 import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
 
@@ -41,6 +42,7 @@ export class HostReview {
   readonly #hostCheck: HostCheck;
   readonly #deployment = new DeploymentCheck();
   readonly #lostSends = new LostSends();
+  readonly #oddTicks = new OddTicks();
   readonly #tickPace: TickPace;
   readonly #jointRestart = new JointRestart();
 
@@ -71,6 +73,7 @@ export class HostReview {
   started({ isRepeated, state }: LoggedState, line: number): void {
     this.#hostCheck.started(state, line, isRepeated);
     this.#deployment.started(state, isRepeated);
+    if (!isRepeated) this.#oddTicks.restarted(state.id, line);
   }
 
   stepped(step: LogStep): void {
@@ -79,6 +82,7 @@ export class HostReview {
     if (this.#deployment.shell !== undefined) return;
     this.#lostSends.stepped(step);
     this.#tickPace.stepped(step);
+    this.#oddTicks.stepped(step);
   }
 
   /** Call once the replayed states may be wrong, because they would then blame a correct host. */
@@ -102,6 +106,7 @@ export class HostReview {
         ...this.#deployment.shellHints(),
         ...this.#lostSends.finish(),
         ...fastTicks ? [fastTicks] : [],
+        ...this.#oddTicks.finish(),
       ];
     }
     return [...this.#lostSteps?.doubted ?? []].map((node) => this.#describeUncheckedRestarts(node));

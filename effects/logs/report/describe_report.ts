@@ -54,7 +54,7 @@ function describeFindingsOutsideTests(report: LogReport): readonly Sentence[] {
 }
 
 /** The hints that name a mistake of the host, or of the program around it. Whatever else is wrong may follow from them. */
-const ROOT_HINT = /^(?:host-rule-\d+|never-delivered|fast-ticks|program-error)$/;
+const ROOT_HINT = /^(?:host-rule-\d+|never-delivered|(?:fast|no|equal)-ticks|program-error)$/;
 
 /** Divides a report into the lines about its known cause, which may be none, and the rest. */
 export function splitCause(report: LogReport): { readonly cause: readonly Sentence[]; readonly rest: LogReport } {

@@ -12,6 +12,7 @@
 // `WitnessedRead`.
 import type { Change, ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
+import type { ReplayOptions } from "../../../core/etcd_quirks.ts";
 import { NODE_OPTIONS, type Options } from "../../../core/options.ts";
 import type { Bounds, Disconnects } from "./bounds.ts";
 
@@ -27,6 +28,12 @@ export interface Preset {
 
 /** The options of `startNode`. Timeouts are actions of their own, so their length in ticks does not matter. */
 export const NODE_RULES: Options = { ...NODE_OPTIONS, electionTick: 2 };
+
+/**
+ * A node that ignores a leader of an older term acts as if the network had lost that message. The three largest presets
+ * cover only those schedules, because the answers multiply the states by two to six. All other presets have the answers.
+ */
+const STALE_MESSAGES_ARE_LOST: Partial<ReplayOptions> = { etcdSilence: true };
 
 const TWO_CAMPAIGNS: Bounds = { terms: 2, timeouts: 2, proposals: 0, inFlight: 1, options: NODE_RULES };
 
@@ -47,17 +54,17 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
   },
   ci: {
     purpose: "Three nodes on FIFO links, with two commands, a duplicate and a crash.",
-    bounds: { terms: 2, proposals: 2, duplicates: 1, crashes: 1, ordered: true },
+    bounds: { terms: 2, proposals: 2, duplicates: 1, crashes: 1, ordered: true, options: STALE_MESSAGES_ARE_LOST },
     states: 14_742_071,
   },
   reordering: {
     purpose: "Three nodes with one command, a duplicate, a crash and arbitrary reordering.",
-    bounds: { terms: 2, proposals: 1, duplicates: 1, crashes: 1 },
+    bounds: { terms: 2, proposals: 1, duplicates: 1, crashes: 1, options: STALE_MESSAGES_ARE_LOST },
     states: 9_621_680,
   },
   narrow: {
     purpose: "Three nodes with two commands, a duplicate, a crash and one message in flight per link.",
-    bounds: { terms: 2, proposals: 2, duplicates: 1, crashes: 1, inFlight: 1 },
+    bounds: { terms: 2, proposals: 2, duplicates: 1, crashes: 1, inFlight: 1, options: STALE_MESSAGES_ARE_LOST },
     states: 8_979_587,
   },
   figure8: {

@@ -4,7 +4,7 @@ import { main } from "../../../effects/cli.ts";
 import { recordLog } from "../../../effects/recorder/mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { CapturedOutput } from "../captured_output.ts";
-import { fresh, logsOfShell, type Mistake } from "./small_shell.ts";
+import { fresh, logsOfShell, type Mistake, restarted } from "./small_shell.ts";
 
 const AS_JSON: Mistake = { wire: (message) => JSON.parse(JSON.stringify(message)) };
 
@@ -27,6 +27,20 @@ const MISTAKES: Readonly<Record<string, readonly [Mistake, RegExp, number]>> = {
   "forgets Applied": [{ skips: "Apply" }, /gets no Applied in/, 1],
   "reports a count as Applied": [{ applied: () => 1 }, /gets no Applied for index 2/, 1],
   "restarts empty": [{ restart: () => fresh(2) }, /restarts empty.*\n.*bootstrap only for a new node/, 1],
+  "reuses one tick": [
+    {
+      tick: () => ({ type: "Tick", random: 0.5 }),
+      ticksPerRound: (id, round) => Number(id === 2 || round > 1),
+      restart: restarted,
+    },
+    /has random 0\.5.*\n.*fresh random/,
+    0,
+  ],
+  "forgets the timer after a restart": [
+    { restart: restarted, ticksPerRound: (id, round) => Number(id !== 2 || round <= 45) },
+    /node 2 gets no Tick after its restart/,
+    0,
+  ],
   "starts a second timer": [{ ticksPerRound: (id, round) => id === 2 && round > 20 ? 2 : 1 }, /\n.*Stop a timer/, 0],
 };
 
@@ -68,10 +82,12 @@ Deno.test("a flood of ticks is blamed, and not the node that seems to get none",
   assertMatch(beginningOf((await run(logs, "explain")).out), /host-rule-6.*ticks of node 3 come too fast/);
 });
 
-Deno.test("a correct shell gets no hint, even if a node pauses or ticks in bursts", async () => {
+Deno.test("a correct shell gets no hint, even if a node pauses, restarts or ticks in bursts", async () => {
   const paused: Mistake = { ticksPerRound: (id, round) => id === 2 && round > 30 && round < 60 ? 0 : 1 };
   const bursts: Mistake = { ticksPerRound: (_, round) => round > 20 ? 3 * Number(round % 3 === 0) : 1 };
-  for (const mistake of [{}, paused, bursts]) assertNotMatch((await run(logsOfShell(mistake), "replay")).out, /Hint/);
+  for (const mistake of [{}, paused, bursts, { restart: restarted }]) {
+    assertNotMatch((await run(logsOfShell(mistake), "replay")).out, /Hint/);
+  }
 });
 
 Deno.test("a late write is not called an fsync, because the shell may have no disk", async () => {

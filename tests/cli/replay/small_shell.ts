@@ -1,5 +1,6 @@
 // The README's shell, with ticks and proposals, and with one of the mistakes that its readers make.
-import { bootstrap, DEFAULT_OPTIONS as options, type Message, type Node, proposal } from "../../../core/mod.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { bootstrap, DEFAULT_OPTIONS as options, type Message, type Node, proposal, start } from "../../../core/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { recordLog } from "../../../effects/recorder/mod.ts";
 import { right } from "../../support/either.ts";
@@ -26,6 +27,13 @@ export interface Mistake {
 
 export function fresh(id: number): Node {
   return right(bootstrap({ id, options }, IDS));
+}
+
+/** The node after a correct restart. */
+export function restarted({ applied, commit, configuration, id, log, snapshot, term, vote }: Node): Node {
+  return right(
+    start({ id, options }, { hardState: O.some({ term, vote, commit }), log, snapshot, applied, configuration }),
+  )[0];
 }
 
 /** The lines that the shell records. With `oneRecorder: false`, each node has a log of its own. */

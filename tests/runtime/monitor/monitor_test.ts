@@ -1,6 +1,6 @@
 // The `monitor` option on real ports. The nodes themselves run on simulated time.
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { describe, it } from "@std/testing/bdd";
+import { describe, it } from "../../support/bdd.ts";
 import {
   backupCommand,
   doctorCommand,

@@ -34,7 +34,11 @@ export const BREACHES = {
   persisted: rule(2, "After each write, deliver all of Persist.then. Its Persisted goes back to the node."),
   ownMessages: rule(2, "Persist.then also has the node's own votes and acknowledgements. Give them to the node."),
   waitingMessages: rule(2, "After each write, send the messages in Persist.then to their peers."),
-  writeOrder: rule(2, "Deliver Persist.then unchanged, and only when this write and all earlier ones are durable."),
+  writeOrder: rule(
+    2,
+    "Deliver Persist.then unchanged and in order, only when this write and all earlier ones are durable. " +
+      "A node's own messages must not pass through a network that loses or reorders them.",
+  ),
   hardState: rule(
     2,
     "Store the term and the vote of every Persist before you deliver its then, and pass them to start (rule 10).",
