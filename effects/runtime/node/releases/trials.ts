@@ -18,7 +18,7 @@ import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { AnyApplier } from "../replica/apply.ts";
 import type { ClusterClock } from "../requests/cluster_clock.ts";
 import { hasAppliedEarlierTerms, leaderOf } from "../state/engine.ts";
-import { fieldNamesOf } from "./next_fields.ts";
+import { fieldNamesOf } from "../requests/next_fields.ts";
 import { requireSameResults, type ResultsParts } from "./trial_results.ts";
 import type { TrialGuard } from "./trial_guard.ts";
 

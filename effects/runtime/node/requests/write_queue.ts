@@ -21,7 +21,7 @@ import type { Requests } from "./requests.ts";
 import { type Answer, Waiter } from "./waiter.ts";
 import type { Codec, StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
-import { type NextFieldsParts, whyForNextRelease } from "../releases/next_fields.ts";
+import { type NextFieldsParts, whyForNextRelease } from "./next_fields.ts";
 import { WaitingProposals } from "./waiting_proposals.ts";
 import { encodeAndVerify } from "./undecodable_commands.ts";
 import { Merger, type OutcomeWaiter } from "./merger.ts";
