@@ -1,7 +1,4 @@
 // Reads the header of a SQLite database without SQLite. The format is described at https://sqlite.org/fileformat2.html.
-//
-// The header gives the database's *generation*, a number that rises with every commit. It shows which of two versions
-// of a database is the later one.
 import type { DatabaseSync } from "node:sqlite";
 import { withFile } from "./files.ts";
 

@@ -28,7 +28,7 @@ import { DATABASE_HEADER_BYTES, type DatabaseHeader, headerOf, isLater } from ".
 import { firstUnused, withFile } from "./files.ts";
 import { type CheckpointRecord, type CheckpointResult, checksumOf, readRecord } from "./checkpoint_record.ts";
 
-const NO_RECORD: CheckpointRecord = { salt: 0n, bytes: 0, isComplete: true, durable: 0 };
+export const NO_RECORD: CheckpointRecord = { salt: 0n, bytes: 0, isComplete: true, durable: 0 };
 
 /** The state of the files when SQLite may open them. */
 export interface Recovered {

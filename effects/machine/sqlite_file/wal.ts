@@ -7,8 +7,8 @@ import { withSpareFiles } from "../../base/platform/spare_files.ts";
 import { fsyncFile } from "../../base/platform/fsync.ts";
 import { type SpaceLimit, spaceLimitOf } from "../../base/input/no_space.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { type CheckpointRecord, resultOf, writeRecord } from "./checkpoint_record.ts";
-import { recoverFiles } from "./recover_files.ts";
+import { type CheckpointRecord, readRecord, resultOf, writeRecord } from "./checkpoint_record.ts";
+import { NO_RECORD, type Recovered, recoverFiles } from "./recover_files.ts";
 import { WAL_HEADER_BYTES, WalContents } from "./wal_file.ts";
 
 /** What waiting can cure: a lack of space, or another connection to the database. */
@@ -22,9 +22,20 @@ export class Wal {
   #record: CheckpointRecord;
 
   /** Checks the files of the database at `path` before SQLite opens them. Throws `StateCorruption`. */
-  constructor(path: string) {
+  static recover(path: string): Wal {
+    return new Wal(path, recoverFiles(path));
+  }
+
+  /** Takes over from `recover` in another thread. It does not open the database file, which would release SQLite's locks. */
+  static follow(path: string): Wal {
+    return new Wal(path, { record: readRecord(path) ?? NO_RECORD, wal: new WalContents(`${path}-wal`), notice: null });
+  }
+
+  private constructor(path: string, { notice, record, wal }: Recovered) {
     this.#path = path;
-    ({ record: this.#record, notice: this.notice, wal: this.#wal } = recoverFiles(path));
+    this.notice = notice;
+    this.#record = record;
+    this.#wal = wal;
   }
 
   get durable(): number {

@@ -188,6 +188,8 @@ Deno.test(inBrowser(
       await useCurrentBuild(page);
       await page.goto(viewer);
       await page.getByRole("banner").getByText(/3 nodes, live$/).waitFor();
+      // The list renders only the rows near the visible ones.
+      await page.getByRole("button", { name: "elections", exact: true }).click();
       await page.getByText(/crashes/).nth(2).waitFor({ state: "attached" });
       assertNotMatch(await page.locator("body").innerText(), /No quorum|no leader (since|from)|stalled/i);
     }),

@@ -255,7 +255,7 @@ Deno.test("commands wait while another program holds the write lock, and a secon
   const other = new DatabaseSync(findDatabase(cluster.directory(1)));
   other.exec("BEGIN IMMEDIATE");
   const sent = cluster.send([OPEN, charge(1)]);
-  await cluster.logged(/Another program holds the write lock/);
+  await cluster.logged(/cannot write its database, because another program.*DatabaseInUse/);
   other.close();
   assertEquals(await sent, [[99]]);
 });

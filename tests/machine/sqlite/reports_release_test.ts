@@ -106,8 +106,6 @@ Deno.test("another program that keeps the WAL is named", async () => {
   const reader = new DatabaseSync(findDatabase(cluster.directory(1)), { readOnly: true });
   reader.exec("begin; select * from sqlite_schema");
   for (let round = 0; round < 16; round++) await rewrite(cluster, round);
+  await cluster.logged(/error.*state-1.db-wal keeps growing, because another program has a transaction open.*Close/);
   reader.close();
-  const alarms = cluster.lines.filter((line) => line.includes("The WAL of"));
-  assertEquals(alarms.length, 1);
-  assertMatch(alarms[0], /error.*state-1.db has grown to \d+ MiB.*another program keeps a read transaction/);
 });

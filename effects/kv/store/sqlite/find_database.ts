@@ -5,12 +5,11 @@
 // nothing, because a copy may have any name. So the first of these rules that applies decides:
 //
 // 1. A restore that was committed but never opened wins over the database that it replaces.
-// 2. A database with a checkpoint mark wins over one without, because a copy by SQLite has none. The exception is the
-//    next number, where a restore may have been killed just before it got its mark.
+// 2. A database with a checkpoint record (`pairs-N.db-mark`) wins over one without, because a copy by SQLite has none. The
+//    exception is the next number, where a restore may have been killed just before it got that file.
 // 3. The database that has applied the most wins, because a copy is never ahead of its original.
 //
-// If two are still equal, the store refuses to start. A *checkpoint mark* is the file `pairs-N.db-mark`, which the store writes
-// beside a database that it has used (`machine/sqlite_file/checkpoint_record.ts`).
+// If two are still equal, the store refuses to start.
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { isMissing } from "../../../base/disk/unlinked.ts";

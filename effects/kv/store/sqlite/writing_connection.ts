@@ -13,7 +13,6 @@ import type { ObstacleCause } from "../../../machine/abilities.ts";
 import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { isMissing } from "../../../base/disk/unlinked.ts";
-import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { CheckpointRoom } from "../../../machine/sqlite_file/checkpoint_room.ts";
 import { advanceGeneration, generationOf, pragmaOf } from "../../../machine/sqlite_file/database_header.ts";
@@ -70,7 +69,7 @@ export class WritingConnection {
   /** Opens or creates the database at `path`. Throws if it is corrupt or not a RaftKV database. */
   constructor(path: string, cacheBytes: number) {
     this.#path = path;
-    const wal = new Wal(path);
+    const wal = Wal.recover(path);
     this.#wal = wal;
     // The process may have been killed during a transaction that filled the disk.
     const wasNearlyFull = isNearlyFull(this.#scratchBytes());

@@ -12,7 +12,7 @@ import { createOwnTables, isSchemaIntact } from "./own_tables.ts";
 const MIN_SQLITE = "3.53.0";
 
 /** The writer's page cache. It also bounds what a commit has to write on the event loop. */
-const WRITER_CACHE_KIB = 16 << 10;
+export const WRITER_CACHE_KIB = 16 << 10;
 
 /** The event loop waits for a lock this long at most. */
 const WRITER_BUSY_MS = 50;

@@ -1,6 +1,7 @@
 // raftfold's own tables in the database. They change in the same transactions as the user's rows.
 import type { DatabaseSync } from "node:sqlite";
 import { blob } from "../../../base/platform/sqlite_blob.ts";
+import { advanceGeneration } from "../../sqlite_file/database_header.ts";
 import type { SystemRecord } from "../../system_record.ts";
 import type { Connection } from "../sql/connection.ts";
 import { EDITION_TABLE, OWN_PREFIX, type StoredEdition } from "../sql/edition.ts";
@@ -59,7 +60,9 @@ export function readRecords(database: DatabaseSync): readonly SystemRecord[] {
   return rows.map(({ key, value }) => ({ key: JSON.parse(String(key)), value: value as Uint8Array }));
 }
 
+/** Call in every transaction that is committed. */
 export function storePosition(connection: Connection, { index, time }: Position): void {
+  advanceGeneration(connection.database);
   connection.own(`UPDATE ${POSITION} SET applied = ?, time = ?`).run(BigInt(index), time);
 }
 
@@ -87,9 +90,4 @@ export function storeEdition({ database }: Connection, { edition, migrationsHash
   database.prepare(`CREATE TABLE IF NOT EXISTS ${EDITION_TABLE} (edition INTEGER, migrations_hash TEXT) STRICT`).run();
   database.prepare(`REPLACE INTO ${EDITION_TABLE} (rowid, edition, migrations_hash) VALUES (1, ?, ?)`)
     .run(BigInt(edition), migrationsHash);
-}
-
-/** Changes a page and nothing else, so that there is something to commit. */
-export function touch(connection: Connection): void {
-  connection.own(`UPDATE ${POSITION} SET syncs = syncs + 1`).run();
 }

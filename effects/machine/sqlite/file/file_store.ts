@@ -5,6 +5,8 @@ import { watchPath } from "../../../base/disk/unlinked.ts";
 import { reasonOf } from "../../../base/reason.ts";
 import type { StateAbilities } from "../../abilities.ts";
 import type { ManagingNode } from "../../managed.ts";
+import { generationOf } from "../../sqlite_file/database_header.ts";
+import { Wal } from "../../sqlite_file/wal.ts";
 import { type Durability, type Restored, StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
 import type { SystemRecord } from "../../system_record.ts";
@@ -71,7 +73,7 @@ export class FileStore implements Store {
         of: "state",
         isReplaceable: true,
         isUnlinked: () => this.#isUnlinked(),
-        obstacle: () => null,
+        obstacle: () => this.#writer.obstacle,
         borrowedBytes: () => 0,
         onStart: () => {},
         discard: null,
@@ -215,7 +217,7 @@ export class FileStore implements Store {
   #openOrQuarantine(notices: string[]): Opened {
     try {
       try {
-        return this.#open();
+        return this.#open(notices);
       } catch (error) {
         if (!(error instanceof StateCorruption)) throw error;
         notices.push(`${error.message} It was renamed to ${this.#files.quarantine()}.`);
@@ -227,12 +229,15 @@ export class FileStore implements Store {
     }
   }
 
-  #open(): Opened {
+  #open(notices: string[] = []): Opened {
     const { path } = this.#files;
     let connection: Connection | null = null;
     try {
+      const wal = Wal.recover(path);
+      if (wal.notice !== null) notices.push(wal.notice);
       connection = openWriter(path);
-      const writer = new Writer(new SharedTransaction(connection), this.#files, this.#readers);
+      wal.opened(generationOf(connection.database));
+      const writer = new Writer(new SharedTransaction(connection, path), this.#files, this.#readers);
       return { writer, records: readRecords(connection.database), isUnlinked: watchPath(path) };
     } catch (error) {
       connection?.database.close();

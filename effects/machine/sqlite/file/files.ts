@@ -9,6 +9,7 @@ import { systemDisk } from "../../../base/disk/system_disk.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { fsyncDirectory, renameFile } from "../../../base/platform/fsync.ts";
 import { Problem } from "../../../base/problem.ts";
+import { createFile, FILE_SUFFIXES } from "../../sqlite_file/files.ts";
 
 const STATE = /^state-(\d+)\.db$/;
 const REPLACED = /^replaced-(\d+)\.db$/;
@@ -17,7 +18,7 @@ const NOTE = "closed";
 const TEMPORARY = /^temporary-\d+\.db(-wal|-shm|-journal)?$/;
 
 /** The database itself comes first: without it, the others mean nothing. */
-const SUFFIXES: readonly string[] = ["", "-wal", "-shm", "-journal"];
+const SUFFIXES: readonly string[] = ["", ...FILE_SUFFIXES.filter((suffix) => suffix !== "")];
 
 /** The numbers of the files that match, in ascending order. */
 function numbersIn(directory: string, pattern: RegExp): readonly number[] {
@@ -151,9 +152,4 @@ export class DatabaseFiles {
     for (const suffix of SUFFIXES) if (fs.existsSync(from + suffix)) renameFile(from + suffix, to + suffix);
     return to;
   }
-}
-
-/** SQLite would let others read the file. Its WAL inherits these permissions. */
-function createFile(path: string): void {
-  fs.writeFileSync(path, "", { flag: "wx", mode: 0o600 });
 }

@@ -1,16 +1,17 @@
 // The work on a database file that may take long or waits for the disk: checkpoints, migrations, digests, copies and
 // reports. Each method of `Jobs` runs in a worker thread, on a connection of its own. The main thread calls them by
 // name through `thread.ts`.
-import { backup } from "node:sqlite";
+import { backup, type DatabaseSync } from "node:sqlite";
 import { fsyncFile } from "../../../base/platform/fsync.ts";
+import { advanceGeneration, generationOf } from "../../sqlite_file/database_header.ts";
+import { type Hindrance, hindranceIn, Wal } from "../../sqlite_file/wal.ts";
 import type { Restored } from "../../state_machine.ts";
 import { digestOfDatabase, type DigestScheme } from "../database/digest.ts";
 import { migrate, type Migration } from "../database/migrate.ts";
 import { execute, openMaintainer, openReader } from "../database/open.ts";
-import { deleteRecords, readStored, storePosition, storeRecords, touch } from "../database/own_tables.ts";
+import { deleteRecords, readStored, storePosition, storeRecords } from "../database/own_tables.ts";
 import { verifyIndexes, verifyPages } from "../database/verify.ts";
 import type { Connection } from "../sql/connection.ts";
-import { isBusy } from "../sql/errors.ts";
 import type { SqlRow } from "../sql/values.ts";
 import type { Report } from "../store.ts";
 
@@ -26,14 +27,16 @@ const CHECKPOINT_BUSY_MS = 50;
 const WRITE_BUSY_MS = 30_000;
 
 export interface Synced {
-  /** False if another program holds the write lock. */
-  readonly isDurable: boolean;
-  /** False if a reader needs the WAL. */
-  readonly isWalEmptied: boolean;
+  /** The applied index that would survive a power failure. */
+  readonly durable: number;
+  /** What keeps the WAL from being emptied, or null if it is empty. */
+  readonly obstacle: Hindrance | "snapshot" | null;
 }
 
 export class Jobs {
   #open: { readonly path: string; readonly connection: Connection } | null = null;
+  /** A worker checkpoints only one database in its life. */
+  #wal: Wal | null = null;
   /** The main thread sets its first element to end the work of a reader. It is null in a process, which is killed instead. */
   #aborted: Int32Array | null = null;
   /** The rows of a report that the main thread has yet to get, the last one first. */
@@ -41,22 +44,43 @@ export class Jobs {
 
   // ---- The jobs of a writer ----
 
-  /** Copies commits from the WAL into the database, while the writer continues. Returns whether it has copied all. */
-  checkpoint(path: string): boolean {
-    return this.#checkpoint(path, "PASSIVE");
+  /** Copies the commits so far from the WAL into the database, while the writer continues. */
+  checkpoint(path: string): void {
+    const { database } = this.#writer(path, CHECKPOINT_BUSY_MS);
+    // A read transaction keeps SQLite from copying later commits than those that the checkpoint record announces.
+    const limit = openReader(path);
+    try {
+      limit.own("BEGIN").run();
+      this.#walOf(path).checkpoint(database, positionIn(limit.database));
+    } finally {
+      limit.database.close();
+    }
   }
 
-  /** Makes all commits durable, and empties the WAL if no reader needs it. The writer must wait. */
-  sync(path: string): Synced {
-    const isWalEmptied = this.#checkpoint(path, "PASSIVE") && this.#checkpoint(path, "TRUNCATE");
+  /**
+   * Makes all commits durable, and empties the WAL if no reader needs it. The writer must wait. While one of the node's own
+   * reads `isPinned`, a checkpoint would stop halfway, and the database file would be inconsistent without its WAL.
+   */
+  sync(path: string, isPinned: boolean): Synced {
+    const { database } = this.#writer(path, CHECKPOINT_BUSY_MS);
+    const wal = this.#walOf(path);
+    const position = positionIn(database);
+    wal.changed();
+    if (!wal.isCheckpointed) {
+      const obstacle = isPinned ? "snapshot" : wal.checkpoint(database, position);
+      if (obstacle !== null) {
+        wal.syncWal(position.applied);
+        return { durable: position.applied, obstacle };
+      }
+    }
+    const durable = position.applied;
+    if (!wal.truncate(database)) return { durable, obstacle: isPinned ? "snapshot" : "connection" };
     try {
-      // This commit syncs the WAL with all earlier ones. The first commit in an empty WAL also syncs its header, which must
-      // not happen on the event loop.
-      touch(this.#writer(path, CHECKPOINT_BUSY_MS));
-      return { isDurable: true, isWalEmptied };
+      // The first commit in an empty WAL syncs its header, which must not happen on the event loop.
+      advanceGeneration(database);
+      return { durable, obstacle: null };
     } catch (error) {
-      if (!isBusy(error)) throw error;
-      return { isDurable: isWalEmptied, isWalEmptied };
+      return { durable, obstacle: hindranceIn(error, path) };
     }
   }
 
@@ -79,7 +103,9 @@ export class Jobs {
     storeRecords(connection, records);
     connection.own("COMMIT").run();
     // The file is renamed without its WAL.
-    if (!this.#checkpoint(path, "TRUNCATE")) throw new Error(`another program has opened ${path}`);
+    if (connection.own("PRAGMA wal_checkpoint(TRUNCATE)").get()?.busy !== 0) {
+      throw new Error(`another program has opened ${path}`);
+    }
     this.close();
   }
 
@@ -158,8 +184,11 @@ export class Jobs {
     return this.#open.connection;
   }
 
-  #checkpoint(path: string, mode: "PASSIVE" | "TRUNCATE"): boolean {
-    const result = this.#writer(path, CHECKPOINT_BUSY_MS).own(`PRAGMA wal_checkpoint(${mode})`).get();
-    return result?.busy === 0 && result.log === result.checkpointed;
+  #walOf(path: string): Wal {
+    return this.#wal ??= Wal.follow(path);
   }
+}
+
+function positionIn(database: DatabaseSync): { readonly applied: number; readonly generation: number } {
+  return { applied: readStored(database).index, generation: generationOf(database) };
 }

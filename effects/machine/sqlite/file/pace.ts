@@ -20,8 +20,6 @@ export interface Pace {
   readonly vacuumPages: number;
   /** Above this size of the WAL, reports leave a moment in which it can be emptied. */
   readonly longWalBytes: number;
-  /** Above this size, the node names the reader that keeps the WAL. */
-  readonly alarmingWalBytes: number;
 }
 
 export function paceFor(freeBytes: number): Pace {
@@ -32,6 +30,5 @@ export function paceFor(freeBytes: number): Pace {
     maxUnsyncedMs: maxWalGrowth < MAX_WAL_BYTES ? 200 : 10_000,
     vacuumPages: Math.ceil(maxWalGrowth / WAL_BYTES_PER_VACUUM_PAGE),
     longWalBytes: 2 * maxWalGrowth,
-    alarmingWalBytes: 4 * maxWalGrowth,
   };
 }

@@ -1,7 +1,8 @@
 // The transaction that many commands share. The log has made them durable already, so no reply waits for its commit.
+import { CheckpointRoom } from "../../sqlite_file/checkpoint_room.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import type { SystemRecord } from "../../system_record.ts";
-import { execute } from "../database/open.ts";
+import { execute, WRITER_CACHE_KIB } from "../database/open.ts";
 import { type Position, readStored, storePosition, storeRecords } from "../database/own_tables.ts";
 import type { Connection } from "../sql/connection.ts";
 import { isBusy } from "../sql/errors.ts";
@@ -13,6 +14,8 @@ const DRY_RUN_CACHE_PAGES = 64;
 
 export class SharedTransaction {
   readonly connection: Connection;
+  /** Close it after the last connection to the database. */
+  readonly room: CheckpointRoom;
   /** Of the last batch, whether or not it is committed. */
   position: Position;
   version: number;
@@ -26,9 +29,10 @@ export class SharedTransaction {
   /** The system records that have changed since the last commit. */
   readonly #records = new Map<string, SystemRecord>();
 
-  constructor(connection: Connection) {
+  constructor(connection: Connection, path: string) {
     const { index, time, version } = readStored(connection.database);
     this.connection = connection;
+    this.room = new CheckpointRoom(path, connection.database, WRITER_CACHE_KIB << 10);
     this.position = { index, time };
     this.version = version;
     this.acceptCommits();
@@ -41,6 +45,7 @@ export class SharedTransaction {
     this.position = { index, time };
     this.version = version;
     this.isShrinking = true;
+    this.room.reserve();
   }
 
   /** Call when a worker has committed. */
@@ -66,6 +71,7 @@ export class SharedTransaction {
     if (this.isOpen) return true;
     try {
       connection.own("BEGIN IMMEDIATE").run();
+      this.room.begin();
     } catch (error) {
       if (isBusy(error)) return false;
       throw connection.fail(error);
@@ -95,7 +101,7 @@ export class SharedTransaction {
         connection.database.prepare(`PRAGMA incremental_vacuum(${maxVacuumPages})`).all();
       }
       this.isShrinking = isWasteful && freePages > maxVacuumPages;
-      connection.own("COMMIT").run();
+      this.room.commit();
     } catch (error) {
       throw connection.fail(error);
     }

@@ -3,6 +3,8 @@
 //
 // Work that needs the database between two batches is a *task*. Tasks run in order, and no batch begins while one is queued.
 import { setTimeout as delay } from "node:timers/promises";
+import { isMissing } from "../../../base/disk/unlinked.ts";
+import type { Obstacle, ObstacleCause } from "../../abilities.ts";
 import type { ManagingNode } from "../../managed.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
@@ -13,7 +15,6 @@ import { type Pace, paceFor } from "./pace.ts";
 import type { Readers } from "./readers.ts";
 import { Thread } from "./thread.ts";
 import type { SharedTransaction } from "./transaction.ts";
-import { WalWatch } from "./wal_watch.ts";
 
 /** One transaction spans the commands of this long. */
 const COMMIT_MS = 200;
@@ -33,7 +34,6 @@ export class Writer {
   readonly #files: DatabaseFiles;
   readonly #readers: Readers;
   readonly #maintainer = new Thread();
-  readonly #walWatch = new WalWatch();
   #taskCount = 0;
   #lastTask: Promise<unknown> = Promise.resolve();
   /** Settles when a reader has opened its transaction. Batches continue meanwhile, but no commit may overtake the reader. */
@@ -47,6 +47,10 @@ export class Writer {
   #unsyncedMs: number | null = 0;
   /** The size of the WAL that a reader has kept the last sync from emptying. */
   #keptWalBytes = 0;
+  /** What has kept the last sync from emptying the WAL, and the one before. */
+  #obstacles: readonly [ObstacleCause | null, ObstacleCause | null] = [null, null];
+  /** Whether a batch waits for another program's write lock. */
+  #isLockedOut = false;
 
   constructor(transaction: SharedTransaction, files: DatabaseFiles, readers: Readers) {
     this.transaction = transaction;
@@ -65,6 +69,16 @@ export class Writer {
     return sizeOf(`${this.path}-wal`) > this.pace.longWalBytes;
   }
 
+  get obstacle(): Obstacle | null {
+    const [last, before] = this.#obstacles;
+    // A query on the event loop can spoil one sync, and would be taken for another program.
+    const lasting = last === "connection" && before !== last ? null : last;
+    const cause = this.#isLockedOut ? "connection" : lasting;
+    if (cause === null) return null;
+    const walPath = `${this.path}-wal`;
+    return { cause, blocksWrites: this.#isLockedOut, walPath, walBytes: sizeOf(walPath) };
+  }
+
   // ---- Batches ----
 
   /** Runs a batch in the shared transaction. It is synchronous unless it must wait, or outlasts its time slice. */
@@ -78,6 +92,7 @@ export class Writer {
     }
     if (!transaction.isOpen) {
       if (!transaction.begin()) return this.#awaitLock(attempt).then(() => this.write(steps, attempt + 1));
+      this.#isLockedOut = false;
       transaction.noticeEdits();
     }
     return this.#runInSlices(steps);
@@ -121,9 +136,10 @@ export class Writer {
   }
 
   async #awaitLock(attempt: number): Promise<void> {
-    const problem = `Another program holds the write lock of ${this.path}`;
-    if (attempt === LOCK_RETRY.attempts) throw this.connection.fail(new StoreFailure(`${problem}.`));
-    if (attempt === 2) this.node?.report(`${problem}, so commands wait. Close it, and use sqlite3 -readonly`);
+    if (attempt === LOCK_RETRY.attempts) {
+      throw this.connection.fail(new StoreFailure(`Another program holds the write lock of ${this.path}.`));
+    }
+    this.#isLockedOut = attempt > 1;
     await delay(LOCK_RETRY.ms);
   }
 
@@ -193,20 +209,19 @@ export class Writer {
   async #syncNow(): Promise<number> {
     await this.#committed(() => {});
     this.#requireOpen();
-    await this.#maintainer.run("checkpoint", this.path);
+    // Nothing is durable in a deleted directory, for which the node has an alarm.
+    if (isMissing(this.path)) return this.durable;
+    if (this.#readers.count === 0) await this.#maintainer.run("checkpoint", this.path);
     return await this.#committed(async () => {
-      const { index } = this.transaction.position;
       const hasOwnReaders = this.#readers.count > 0; // No read begins during a task.
-      const { isDurable, isWalEmptied } = await this.#whileWorkerWrites(() => this.#maintainer.run("sync", this.path));
-      if (isDurable) this.durable = index;
-      this.#unsyncedMs = isWalEmptied ? null : 0;
+      const { durable, obstacle } = await this.#whileWorkerWrites(() =>
+        this.#maintainer.run("sync", this.path, hasOwnReaders)
+      );
+      this.durable = durable;
+      this.#unsyncedMs = obstacle === null ? null : 0;
       this.#keptWalBytes = sizeOf(`${this.path}-wal`);
       this.#measure();
-      const bytes = this.#keptWalBytes;
-      if (isWalEmptied) this.#walWatch.emptied();
-      else if (bytes > this.pace.alarmingWalBytes) {
-        this.#walWatch.kept(this.node, { bytes, hasOwnReaders, path: this.path });
-      }
+      this.#obstacles = [obstacle, this.#obstacles[0]];
       return this.durable;
     });
   }
@@ -293,6 +308,7 @@ export class Writer {
       }
       this.connection.database.close();
       await this.#maintainer.end();
+      this.transaction.room.close();
     });
   }
 }

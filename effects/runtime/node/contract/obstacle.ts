@@ -5,6 +5,9 @@ import type { Obstacle } from "../../../machine/abilities.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
 import { NO_SPACE } from "../../../base/input/no_space.ts";
 
+/** A forgotten transaction never ends by itself, so it is named long before a large volume is full. */
+const MAX_USUAL_WAL_BYTES = 128 << 20;
+
 /** Rounds up, which also keeps the text from changing with every attempt. */
 export function describeNeed(neededBytes: number): string {
   return `at least ${Math.ceil(neededBytes / 2 ** 20)} MiB of free space`;
@@ -25,14 +28,16 @@ export function obstacleAlarm(peer: NodeId, obstacle: Obstacle | null, disk: Vol
   const wal = walFillsVolume(disk, walBytes) ? `its WAL ${walPath} is filling the disk` : null;
   const problem = wal ?? (blocksWrites ? "it cannot write its database" : null);
   switch (cause) {
-    case "connection":
-      return problem === null
+    case "connection": {
+      const harm = problem ?? (walBytes > MAX_USUAL_WAL_BYTES ? `its WAL ${walPath} keeps growing` : null);
+      return harm === null
         ? null
-        : alarm("DatabaseInUse", `${problem}, because another program has a transaction open on the database`);
+        : alarm("DatabaseInUse", `${harm}, because another program has a transaction open on the database`);
+    }
     case "snapshot":
       return problem === null
         ? null
-        : alarm("DiskFull", `${problem} until a snapshot, a backup or a replica check has ended`);
+        : alarm("DiskFull", `${problem} until a snapshot, a backup, a report or a replica check has ended`);
     case "volume":
       return problem === null ? null : alarm("DiskFull", `${problem}, because the database has no room to grow`);
     case "quota": // The free space may not show a quota, so no other alarm names it.
