@@ -2,7 +2,7 @@
 // limits writes, and the log carries the result, so a change here does not affect committed entries.
 //
 // While more than a quarter of the reserve is free, the requests of the last two seconds may together add half of the
-// space above that mark. Below it, a request may add no more than it frees. All replicas use the same estimate of what
+// space above that level. Below it, a request may add no more than it frees. All replicas use the same estimate of what
 // a request adds, which counts a small value at up to four times its size, because the database may need that much.
 // Down to an eighth of the reserve, scripts may still add up to 256 bytes, a few times per second.
 //
@@ -26,9 +26,9 @@ const WRITE_SHARE = 1 / 4;
 const USUAL_WRITE_BYTES = 256 << 10;
 const MIN_WRITE_BYTES = 32 << 10;
 
-/** A script that cleans up may first have to write a flag. Scripts get this much more, down to this mark. */
+/** A script that cleans up may first have to write a flag. Scripts get this much more, down to this level. */
 const SMALL_GROWTH_BYTES = 4 << 10;
-const SMALL_GROWTH_MARK = 1 / 8;
+const SMALL_GROWTH_LEVEL = 1 / 8;
 
 /** How long a small allowance outlasts its room. The flush of a delete can take all free space for a moment. */
 const GRACE_MS = 5_000;
@@ -43,7 +43,7 @@ export const NO_ROOM_HISTORY: RoomHistory = { smallGrowthAt: -Infinity, usualWri
 
 export function withMeasurement(history: RoomHistory, disk: Volume | undefined, now: number): RoomHistory {
   return {
-    smallGrowthAt: roomAbove(SMALL_GROWTH_MARK, disk) > 0 ? now : history.smallGrowthAt,
+    smallGrowthAt: roomAbove(SMALL_GROWTH_LEVEL, disk) > 0 ? now : history.smallGrowthAt,
     usualWriteAt: maxRewriteBytes(disk?.freeBytes ?? Infinity) >= USUAL_WRITE_BYTES ? now : history.usualWriteAt,
   };
 }

@@ -1,21 +1,12 @@
-// Decides what the members' disks allow. A volume's *reserve* is the free space that it must keep, and a volume has
-// *ample* room at twice its reserve (`reserve.ts`).
-//
-// A voter can fall below its reserve in two situations:
-// - A majority still has ample room. The voter is then *excused*: it gives up leadership and falls behind, and writes
-//   continue. It stops taking entries at a quarter of its reserve.
-// - The cluster's own data is filling all volumes. All nodes then reject the commands that can add data, so that
-//   deletes still reach every replica. Writes resume an eighth above the reserve.
-//
-// Each node decides by itself, from *samples* that the members report. Many writes can arrive between two samples, so
-// such a *burst* is rejected if it could use up half of a reserve.
+// Decides from the members' samples which voters are full or excused, and whose disk limits writes. Each node decides by itself.
+// docs/maintainers/disk-space.md defines the terms, and has the invariants.
 import { type Configuration, isLearner } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
 import {
   AMPLIFICATION,
   isAmple,
-  MARKS,
+  LEVELS,
   roomAbove,
   type Space,
   usableRoom,
@@ -149,8 +140,8 @@ function collectSamples(before: DiskVerdict, seen: DiskObservation): DiskVerdict
 function toSample(id: NodeId, space: Space, earlier: Sample | undefined, seen: DiskObservation): Sample {
   const { commit, stateBytes, writtenBytes } = seen;
   const disk = withReserve(space, stateBytes);
-  const isFull = roomAbove(earlier?.isFull ? MARKS.resume : 1, disk) < 0;
-  const burstLimit = writtenBytes + roomAbove(MARKS.burst, disk) / AMPLIFICATION;
+  const isFull = roomAbove(earlier?.isFull ? LEVELS.resume : 1, disk) < 0;
+  const burstLimit = writtenBytes + roomAbove(LEVELS.burst, disk) / AMPLIFICATION;
   return { id, space, disk, isFull, writtenBytes, burstLimit, commit, earlierCommit: earlier?.commit ?? 0 };
 }
 

@@ -1,5 +1,5 @@
-// The thresholds of free space, called marks. A node keeps a reserve free for elections, deletes and the writes that are in
-// flight, and every mark is a multiple of that reserve. A volume of unknown size, `undefined`, counts as large.
+// The thresholds of free space, called levels. A node keeps a reserve free for elections, deletes and the writes that are in
+// flight, and every level is a multiple of that reserve. A volume of unknown size, `undefined`, counts as large.
 
 export interface Space {
   readonly freeBytes: number;
@@ -18,8 +18,8 @@ const MAX_RESERVE_BYTES = 512 << 20;
 const STATE_SHARE = 0.25;
 const MAX_VOLUME_SHARE = 0.1;
 
-/** The marks, as free space in reserves. */
-export const MARKS = {
+/** The levels, as free space in reserves. */
+export const LEVELS = {
   /** Below this, every node compacts its log, so volumes with the same data differ by less. */
   ample: 2,
   /** Writes stop at the reserve and resume only here, because logs grow and shrink all the time. */
@@ -44,18 +44,18 @@ export function withReserve({ freeBytes, totalBytes }: Space, stateBytes: number
   return { freeBytes, totalBytes, reserveBytes: Math.floor(Math.min(needed, totalBytes * MAX_VOLUME_SHARE)) };
 }
 
-/** The free bytes above a mark, which are negative below it. */
-export function roomAbove(mark: number, disk: Volume | undefined): number {
-  return disk === undefined ? Infinity : disk.freeBytes - mark * disk.reserveBytes;
+/** The free bytes above a level, which are negative below it. */
+export function roomAbove(level: number, disk: Volume | undefined): number {
+  return disk === undefined ? Infinity : disk.freeBytes - level * disk.reserveBytes;
 }
 
 /** The bytes that commands and snapshots may still take. */
 export function usableRoom(disk: Volume | undefined): number {
-  return roomAbove(MARKS.usable, disk);
+  return roomAbove(LEVELS.usable, disk);
 }
 
 export function isAmple(disk: Volume | undefined): boolean {
-  return roomAbove(MARKS.ample, disk) >= 0;
+  return roomAbove(LEVELS.ample, disk) >= 0;
 }
 
 /** A volume that has refused a write at a quota is full, even if it reports free space above its reserve. */

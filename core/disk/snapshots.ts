@@ -1,7 +1,7 @@
 // Whether a disk has room to make, stream, receive or restore a snapshot, and how far to compact the log to make room.
 import type { NodeId } from "../entry.ts";
 import { type DiskObservation, type DiskVerdict, hasMajority } from "./assess.ts";
-import { isAmple, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
+import { isAmple, LEVELS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
 
 /** A snapshot file up to this share of the reserve is too small to block writes. */
 const SMALL_FILE_SHARE = 0.0625;
@@ -43,7 +43,7 @@ const MIN_FREED_SHARE = { tight: 0.5, full: 0.0625 } as const;
 export function fileFits(disk: Volume | undefined, bytes: number, size: number, isOptional: boolean): boolean {
   // A large file that the node can do without must stay clear of the reserve, or it would block writes.
   const staysClear = isOptional && disk !== undefined && size > disk.reserveBytes * SMALL_FILE_SHARE;
-  return bytes <= roomAbove(staysClear ? MARKS.ample : MARKS.usable, disk);
+  return bytes <= roomAbove(staysClear ? LEVELS.ample : LEVELS.usable, disk);
 }
 
 /** Whether to close a stream, which keeps the state machine from discarding old data. */
@@ -185,7 +185,7 @@ export interface AppliedLog {
  * snapshot would probably have no room for it either, so its entries are kept as long as possible.
  */
 export function compactionForRoom(disk: Volume, isFull: boolean, log: AppliedLog): number | null {
-  const to = roomAbove(MARKS.burst, disk) < 0 ? log.applied : Math.min(log.applied, log.appliedByPeers);
+  const to = roomAbove(LEVELS.burst, disk) < 0 ? log.applied : Math.min(log.applied, log.appliedByPeers);
   const entryBytes = RECORD_OVERHEAD_BYTES + log.bytes / Math.max(1, log.applied - log.compacted);
   const minBytes = disk.reserveBytes * (isFull ? MIN_FREED_SHARE.full : MIN_FREED_SHARE.tight);
   return (to - log.compacted) * entryBytes < minBytes ? null : to;

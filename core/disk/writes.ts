@@ -9,7 +9,7 @@ import { type Entry, payloadSize, type Proposal } from "../entry.ts";
 import type { Append } from "../message.ts";
 import type { DiskVerdict } from "./assess.ts";
 import { roomToRewrite } from "./flush.ts";
-import { AMPLIFICATION, MARKS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
+import { AMPLIFICATION, LEVELS, roomAbove, usableRoom, type Volume } from "./reserve.ts";
 
 /**
  * What a command needs from a disk, in rising order. Each kind is accepted further into the reserve than the next.
@@ -131,7 +131,7 @@ export function takesEntries(
   areCommitted: boolean,
 ): "yes" | "ifNeeded" | "no" {
   if (usableRoom(disk) >= AMPLIFICATION * bytes) return "yes";
-  return areCommitted && roomAbove(MARKS.exhausted, disk) < AMPLIFICATION * bytes ? "no" : "ifNeeded";
+  return areCommitted && roomAbove(LEVELS.exhausted, disk) < AMPLIFICATION * bytes ? "no" : "ifNeeded";
 }
 
 /**

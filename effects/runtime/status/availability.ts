@@ -1,5 +1,5 @@
 // Decides from the members' views whether the cluster can serve, and how many more failures it tolerates.
-import { MARKS, roomAbove } from "../../../core/disk/reserve.ts";
+import { LEVELS, roomAbove } from "../../../core/disk/reserve.ts";
 import type { CollectedReports } from "../diagnosis/fetch_reports.ts";
 import { nodesInWords } from "../../base/words.ts";
 import type { MemberOverview } from "./cluster_status.ts";
@@ -87,7 +87,7 @@ function keepingUp(
     // The reserve follows from the replicated state, so the observer's stands in for that of a voter without a report.
     const freeBytes = memberIn(observer, id)?.diskFreeBytes ?? Infinity;
     const disk = views.find((view) => view.id === id)?.disk ?? (observer.disk && { ...observer.disk, freeBytes });
-    return roomAbove(MARKS.resume, disk) >= 0;
+    return roomAbove(LEVELS.resume, disk) >= 0;
   };
 
   const caughtUp = ids.filter((id) => !isBehind(id));

@@ -1,7 +1,5 @@
 // Measures this node's volume, collects the peers' free space from their probes, and reports what `core/disk/` decides.
-//
-// Each node keeps a *reserve* free (docs/reference/disk-space.md). A voter below it is *full*, and blocks writes that add data.
-// If a majority has ample room without it, the voter is *excused* instead: it falls behind, and the writes continue.
+// See docs/maintainers/disk-space.md.
 import * as O from "fp-ts/lib/Option.js";
 import { isLearner } from "../../../../core/configuration.ts";
 import {
