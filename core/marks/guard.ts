@@ -1,19 +1,16 @@
 // The guard keeps a node from serving a state that is known to differ from what it had before, or from what a majority has.
 // It is a fold like the protocol: a shell reports events, and executes the actions in order. Both shells use it.
 //
-// A mark shows that two states differ, but not which of them is right. So the guard repairs nothing by itself. It stops
-// the node, whose snapshot and log stay as they are, so that the old code can still rebuild the old state.
-//
-// A *mark* is a hash of the state at a log index (`mark.ts`). A *verdict* is the proof, from the peers' marks, that this node is
-// outvoted or that no state has a majority (`peers.ts`). A *choice* is an operator's order to keep the state of one node, the
-// *donor* (`choice.ts`). The *trail* is the stored hashes of the node's last replies.
+// Under the policy `Stop`, it repairs nothing by itself, because a mark shows that two states differ, but not which of them is
+// right. The node's snapshot and log stay as they are, so that the old code can still rebuild the old state. `repair.ts` has the
+// other policy. The terms and the invariants are in docs/maintainers/integrity.md.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import { codeOf, formatChoice, isForCluster } from "./choice.ts";
 import { isCheckable, isSameState, type Mark, markToCheck, sharePart, withMarks } from "./mark.ts";
-import { comparableWith, comparisonsAmong, differenceAmong, isInDoubt, isUndecidedAmong } from "./peers.ts";
-import { type Comparison, type PeerDifference, tallyVotes, type Verdict, verdictOf } from "./peers.ts";
+import { comparableWith, differenceAmong, isInDoubt, isUndecidedAmong } from "./peers.ts";
+import { type PeerDifference, type Verdict, verdictOf } from "./peers.ts";
 import {
   allMarks,
   type Compare,
@@ -23,14 +20,20 @@ import {
   type GuardEvent,
   type GuardStart,
   type GuardStep,
+  isConfirmed,
   isVouching,
   NOTHING_STORED,
   type Refusal,
+  type RepairPolicy,
   type Standing,
+  STORE,
   type StoredGuard,
+  type StoredRepair,
   type Tail,
   type Unverified,
 } from "./guard_state.ts";
+import { afterRepair, beginCopy, compareDigests, noteEdit, noteSuspicion, withDigest } from "./repair.ts";
+import type { ReplayedReplies } from "./trail.ts";
 import { consultWitnesses } from "./witnesses.ts";
 
 export * from "./guard_state.ts";
@@ -46,20 +49,34 @@ export const DOUBT_PERIODS = 0.4;
 export const RETRY_PERIODS = 60;
 
 const SERVING: Standing = { type: "Serving" };
-const STORE: GuardAction = { type: "Store" };
+const SUSPENDED: Standing = { type: "Suspended", splitSince: O.none };
+const NOTHING_HEARD: Pick<Guard, "doubtSince" | "reports" | "standing"> = {
+  standing: SERVING,
+  doubtSince: O.none,
+  reports: new Map(),
+};
 
-export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
-  const { cluster, commit, id } = start;
-  const choice = pipe(start.choice, O.filter((given) => isForCluster(given, cluster)));
-  const guard: Guard = {
+/** Starts under the policy `Repair`. A stored state needs no replay, but a repair that a restart has interrupted continues. */
+export function startRepairing(id: NodeId, stored: StoredRepair, awaitsConfirmation: boolean): GuardStep {
+  const donors = O.toNullable(stored.doubt);
+  const policy: RepairPolicy = {
     ...stored,
-    id,
-    cluster,
-    choice,
-    standing: SERVING,
-    doubtSince: O.none,
-    reports: new Map(),
+    type: "Repair",
+    awaitsConfirmation,
+    isUnconfirmed: awaitsConfirmation && donors?.length === 0,
+    isDisputed: false,
+    divergence: null,
+    outvotedAt: -Infinity,
   };
+  const guard: Guard = { ...NOTHING_STORED, ...NOTHING_HEARD, id, cluster: "", policy, choice: O.none, lastReplied: 0 };
+  return [guard, donors === null || donors.length === 0 ? [] : [{ type: "Repair", donors, divergence: O.none }]];
+}
+
+/** Starts under the policy `Stop`. */
+export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
+  const { cluster, commit, id, lastReplied } = start;
+  const choice = pipe(start.choice, O.filter((given) => isForCluster(given, cluster)));
+  const guard: Guard = { ...stored, ...NOTHING_HEARD, id, cluster, policy: { type: "Stop" }, choice, lastReplied };
   const donor = donorOf(guard);
   if (donor !== null) {
     // An empty node has nothing to replace. It gets the chosen state from the leader.
@@ -94,23 +111,54 @@ function checking(mark: Mark, { applied }: GuardStart, next: Standing): Standing
 }
 
 export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
-  if (guard.standing.type === "Refused") return [guard, []];
+  const { policy, standing } = guard;
+  if (standing.type === "Refused") return [guard, []];
+  if (event.type === "Heard") return [{ ...guard, reports: new Map(guard.reports).set(event.from, event.report) }, []];
+  if (policy.type === "Repair") return stepRepairing(guard, policy, event);
   switch (event.type) {
     case "Checked":
       return check(guard, event.hash);
-    case "CheckedOtherKind":
-      return checkOtherKind(guard, event.hash, event.lastReplied);
+    case "RepliesCompared":
+      return afterReplies(guard, event.replies);
     case "Replayed":
       return endReplay(guard, event.hasOtherReplies);
     case "Marked":
       return addMark(guard, event.mark);
     case "Restored":
       return restore(guard, event.from);
-    case "Heard":
-      return [{ ...guard, reports: new Map(guard.reports).set(event.from, event.report) }, []];
     case "Compare":
-      if (guard.standing.type === "Unverified") return verify(guard, guard.standing, event);
-      return isVouching(guard) ? compare(guard, event) : [guard, []];
+      if (standing.type === "Unverified") return verify(guard, standing, event);
+      return isVouching(guard) ? compare(withoutFormerMembers(guard, event), event) : [guard, []];
+    case "Copying": // a replay rebuilds the state, so these three leave no trace
+    case "Edited":
+    case "Suspected":
+      return [guard, []];
+  }
+}
+
+function stepRepairing(guard: Guard, policy: RepairPolicy, event: Exclude<GuardEvent, { type: "Heard" }>): GuardStep {
+  switch (event.type) {
+    case "Marked":
+      return [{ ...guard, marks: withDigest(guard.marks, event.mark) }, []];
+    case "Copying":
+      return beginCopy(guard, policy, event.index);
+    case "Edited":
+      return noteEdit(guard, policy, event.voters);
+    case "Suspected":
+      return noteSuspicion(guard, policy, event.hasOtherWrites);
+    case "Restored":
+      return afterRepair(guard, policy);
+    case "Compare": {
+      const [compared, actions] = compareDigests(withoutFormerMembers(guard, event), policy, event);
+      const isDisputed = compared.policy.type === "Repair" && compared.policy.isDisputed;
+      // A digest may take minutes, and a peer of another release has none to compare. Neither must stop the others.
+      const awaited = event.voters.filter((voter) => !event.unreachable?.includes(voter));
+      return [withStanding(compared, event, isDisputed, awaited), actions];
+    }
+    case "Checked": // nothing is replayed
+    case "RepliesCompared":
+    case "Replayed":
+      return [guard, []];
   }
 }
 
@@ -122,11 +170,6 @@ export function differenceOf(guard: Guard): PeerDifference | null {
 /** Whether some voters refuse requests until a further vote decides between their states. */
 export function isUndecided(guard: Guard, voters: readonly NodeId[]): boolean {
   return isUndecidedAmong(allMarks(guard), voters);
-}
-
-/** The states of this node and its peers, which settle a difference in their replies. */
-export function comparisonsOf(guard: Guard): readonly Comparison[] {
-  return comparisonsAmong(guard.id, allMarks(guard));
 }
 
 /** The code that lets this node pass one refusal. It is the same at every start that ends in this refusal. */
@@ -146,15 +189,18 @@ function evidenceOf(refusal: Refusal): string {
   }
 }
 
-function check(guard: Guard, hash: string): GuardStep {
+function check(guard: Guard, hashed: Option<string>): GuardStep {
   if (guard.standing.type !== "Checking") return [guard, []];
-  const { first, mark, next } = guard.standing;
+  const { first, lacksKind, mark, next } = guard.standing;
+  if (lacksKind) return checkOtherKind(guard, guard.standing, hashed);
+  if (O.isNone(hashed)) return [{ ...guard, standing: { ...guard.standing, lacksKind: true } }, []];
+  const hash = hashed.value;
   const verdict = O.toNullable(guard.verdict);
   if (verdict?.type === "Split") {
     const isSide = verdict.sides?.some((side) => isSameState(hash, side.hash));
     if (!isSide || isChosen(guard, verdict)) return refuseUnlessChosen(guard, verdict);
     // The verdict stays until a majority has this state.
-    return [{ ...guard, marks: [{ ...mark, hash }], standing: { type: "Suspended", splitSince: O.none } }, []];
+    return [{ ...guard, marks: [{ ...mark, hash }], standing: SUSPENDED }, []];
   }
   if (!isSameState(hash, mark.hash)) {
     return refuseUnlessChosen(guard, verdict ?? { type: "ReplayDiffers", first, mark });
@@ -165,14 +211,24 @@ function check(guard: Guard, hash: string): GuardStep {
 }
 
 /** Another kind of hash is no evidence of a change, but it cannot refute the peers either. So the replies are compared. */
-function checkOtherKind(guard: Guard, hash: Option<string>, lastReplied: number): GuardStep {
-  if (guard.standing.type !== "Checking") return [guard, []];
+function checkOtherKind(
+  guard: Guard,
+  standing: Extract<Standing, { type: "Checking" }>,
+  hash: Option<string>,
+): GuardStep {
   if (O.isSome(guard.verdict)) return refuseUnlessChosen(guard, guard.verdict.value);
-  const { first, mark, next } = guard.standing;
-  const isConfirmed = O.isSome(hash) && sharePart(hash.value, mark.hash);
-  if (isConfirmed || lastReplied < first) return [{ ...guard, standing: next }, []];
+  const { lastReplied } = guard;
+  const { first, mark, next } = standing;
+  const isReproduced = O.isSome(hash) && sharePart(hash.value, mark.hash);
+  if (isReproduced || lastReplied < first) return [{ ...guard, standing: next }, []];
   const tail: Tail = { first, last: Math.max(lastReplied, mark.index), hasOtherMark: true };
   return [{ ...guard, standing: { type: "Replaying", tail } }, []];
+}
+
+/** Other replies count only if a second replay repeats them. */
+function afterReplies(guard: Guard, replies: ReplayedReplies): GuardStep {
+  if (guard.standing.type !== "Replaying" || replies !== "Changed") return endReplay(guard, false);
+  return [{ ...guard, standing: { ...guard.standing, hasChangedReplies: true } }, []];
 }
 
 function endReplay(guard: Guard, hasOtherReplies: boolean): GuardStep {
@@ -213,9 +269,12 @@ function startOver(guard: Guard): Guard {
   return { ...guard, ...NOTHING_STORED, obeyed, standing: SERVING, doubtSince: O.none };
 }
 
-function compare(before: Guard, event: Compare): GuardStep {
-  const { members, now, periodMs, voters } = event;
-  const guard: Guard = { ...before, reports: new Map([...before.reports].filter(([id]) => members.includes(id))) };
+function withoutFormerMembers(guard: Guard, { members }: Compare): Guard {
+  return { ...guard, reports: new Map([...guard.reports].filter(([id]) => members.includes(id))) };
+}
+
+function compare(guard: Guard, event: Compare): GuardStep {
+  const { now, periodMs, voters } = event;
   const verdict = verdictOf(guard.id, decisiveMarks(guard), voters);
   if (verdict === null && O.isSome(guard.verdict)) return retryAfterSplit(guard, guard.verdict.value, event);
   if (verdict === null) return [withoutVerdict(guard, event), []];
@@ -236,25 +295,27 @@ function stopAtSplit(guard: Guard, index: number): GuardStep {
 /** A node that has replayed one side of an earlier split serves once a majority has its state. */
 function retryAfterSplit(guard: Guard, split: Verdict, event: Compare): GuardStep {
   const { now, periodMs, voters } = event;
-  const isConfirmed = comparisonsOf(guard).some(([, votes]) =>
-    tallyVotes(votes.get(guard.id) ?? "", votes, voters).type === "Confirmed"
-  );
-  if (isConfirmed) return [withoutVerdict({ ...guard, verdict: O.none }, event), [STORE]];
+  if (isConfirmed(guard, voters)) return [withoutVerdict({ ...guard, verdict: O.none }, event), [STORE]];
   const since = O.toNullable(guard.doubtSince) ?? now;
   if (now - since >= RETRY_PERIODS * periodMs) return stopWithVerdict(guard, split, []);
-  return [{ ...guard, doubtSince: O.some(since), standing: { type: "Suspended", splitSince: O.none } }, []];
+  return [{ ...guard, doubtSince: O.some(since), standing: SUSPENDED }, []];
+}
+
+/** A peer that lacks this node's choice cannot stop it, but its state still counts against serving. */
+function withoutVerdict(guard: Guard, event: Compare): Guard {
+  return withStanding(guard, event, verdictOf(guard.id, allMarks(guard), event.voters) !== null, []);
 }
 
 /**
  * If only silent voters can decide, either side may be wrong, so both refuse requests. That costs no more than a verdict
  * would, because the side that is right has no quorum without them. Neither stops, so that a returning voter can decide.
  */
-function withoutVerdict(guard: Guard, { now, periodMs, voters }: Compare): Guard {
-  const marks = allMarks(guard);
-  const doubtSince = isInDoubt(guard.id, marks, voters) ? O.some(O.toNullable(guard.doubtSince) ?? now) : O.none;
-  const isDisputed = verdictOf(guard.id, marks, voters) !== null ||
-    pipe(doubtSince, O.exists((since) => now - since >= DOUBT_PERIODS * periodMs));
-  return { ...guard, doubtSince, standing: isDisputed ? { type: "Suspended", splitSince: O.none } : SERVING };
+function withStanding(guard: Guard, event: Compare, isDisputed: boolean, awaited: readonly NodeId[]): Guard {
+  const { now, periodMs, voters } = event;
+  const hasDoubt = isInDoubt(guard.id, allMarks(guard), voters, awaited);
+  const doubtSince = hasDoubt ? O.some(O.toNullable(guard.doubtSince) ?? now) : O.none;
+  const isOverdue = pipe(doubtSince, O.exists((since) => now - since >= DOUBT_PERIODS * periodMs));
+  return { ...guard, doubtSince, standing: isDisputed || isOverdue ? SUSPENDED : SERVING };
 }
 
 /** Ends the wait of an unverified node once the witnesses have decided. Without a witness, its own stored replies decide. */

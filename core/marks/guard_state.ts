@@ -1,16 +1,12 @@
-// The state of the guard (`guard.ts`), with its events and actions. The guard keeps a node from serving a state that is
-// known to differ from what it had before, or from what a majority has.
-//
-// A *mark* is a hash of the state at a log index (`mark.ts`). A *verdict* is the proof, from the peers' marks, that
-// this node is outvoted or that no state has a majority (`peers.ts`). A *choice* is an operator's order to keep the
-// state of one node, the *donor* (`choice.ts`). The *trail* is the stored hashes of the node's last replies.
+// The state of the guard (`guard.ts`), with its events and actions, and what a shell reads from it.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import { type Choice, formatChoice } from "./choice.ts";
-import { type Mark, marksToStore } from "./mark.ts";
+import { type Mark, type MarkKind, marksToStore } from "./mark.ts";
 import type { ReplayStart } from "./mark.ts";
-import type { Verdict } from "./peers.ts";
+import { type Comparison, comparisonsAmong, type Divergence, tallyVotes, type Verdict } from "./peers.ts";
+import type { ReplayedReplies } from "./trail.ts";
 
 /** What a node keeps across restarts. */
 export interface StoredGuard {
@@ -28,6 +24,32 @@ export interface GuardReport {
   readonly marks: readonly Mark[];
   /** The choice with which it was started, or "". */
   readonly choice: string;
+  /** Whether its state has come from a peer, and has not matched every voter since. */
+  readonly isCopy?: boolean;
+}
+
+/** What happens to a node that is outvoted. */
+export type Policy = { readonly type: "Stop" } | RepairPolicy;
+
+/** What a node keeps across restarts under the policy `Repair`. */
+export interface StoredRepair {
+  /** The index of the peer's snapshot from which the state has come, or 0 if it is no copy. */
+  readonly copiedAt: number;
+  /** Set while the state may be wrong. It lists the donors once they have outvoted the node. */
+  readonly doubt: Option<readonly NodeId[]>;
+}
+
+export interface RepairPolicy extends StoredRepair {
+  readonly type: "Repair";
+  /** Whether an edit or other writes withhold the state until a majority has its digest. */
+  readonly awaitsConfirmation: boolean;
+  /** Whether the node has restarted in doubt or was edited, and no majority has had its digest since. */
+  readonly isUnconfirmed: boolean;
+  /** Whether a majority has had another digest, or none could reach one, and nothing has settled that since. */
+  readonly isDisputed: boolean;
+  readonly divergence: Divergence | null;
+  /** When the last repair began. */
+  readonly outvotedAt: number;
 }
 
 /** Why a node stops. */
@@ -61,9 +83,16 @@ export interface Unverified {
 /** What the node may do now. A start passes through `Checking`, `Replaying` and `Unverified`, where they apply. */
 export type Standing =
   /** The replay from entry `first` has yet to reach `mark`. The node answers nothing. */
-  | { readonly type: "Checking"; readonly first: number; readonly mark: Mark; readonly next: Standing }
+  | {
+    readonly type: "Checking";
+    readonly first: number;
+    readonly mark: Mark;
+    readonly next: Standing;
+    /** Set once the state has turned out to have no hash of the mark's kind. */
+    readonly lacksKind?: true;
+  }
   /** The replay has yet to reach the end of the tail. The node answers nothing. */
-  | { readonly type: "Replaying"; readonly tail: Tail }
+  | { readonly type: "Replaying"; readonly tail: Tail; readonly hasChangedReplies?: true }
   | Unverified
   /** The node answers nothing until it has the state of `donor`. */
   | { readonly type: "Copying"; readonly donor: NodeId }
@@ -76,7 +105,10 @@ export interface Guard extends StoredGuard {
   readonly id: NodeId;
   /** A name that all members of the cluster share. */
   readonly cluster: string;
+  readonly policy: Policy;
   readonly choice: Option<Choice>;
+  /** The end of the trail that the last run has stored, or 0. */
+  readonly lastReplied: number;
   readonly standing: Standing;
   /** Since when a voter has another state, without a majority on this node's side. */
   readonly doubtSince: Option<number>;
@@ -84,16 +116,27 @@ export interface Guard extends StoredGuard {
   readonly reports: ReadonlyMap<NodeId, GuardReport>;
 }
 
+/** What the guard must learn before the replay continues. The event of the answer follows each. */
+export type ReplayCheck =
+  /** `Checked`. Without a `kind`, it means the kind that the node takes now. */
+  | { readonly type: "Hash"; readonly kind: Option<MarkKind> }
+  /** `RepliesCompared`, with the stored trail. A mark has confirmed the state at `confirmed`. */
+  | { readonly type: "CompareReplies"; readonly confirmed: number }
+  /** `Replayed`, after a second replay up to `last`. */
+  | { readonly type: "ReplayAgain"; readonly last: number };
+
 export type GuardEvent =
-  /** The replay has reached the mark. */
-  | { readonly type: "Checked"; readonly hash: string }
-  /**
-   * In place of `Checked`, if the state has no hash of the mark's kind, as after a release has added a codec. `hash` has the
-   * present kind, and `lastReplied` is the end of the stored trail.
-   */
-  | { readonly type: "CheckedOtherKind"; readonly hash: Option<string>; readonly lastReplied: number }
-  /** The replay has reached the end of the tail. Replies that a second replay does not repeat do not count as other ones. */
+  /** A state that cannot be hashed in that way has no `hash`. */
+  | { readonly type: "Checked"; readonly hash: Option<string> }
+  | { readonly type: "RepliesCompared"; readonly replies: ReplayedReplies }
+  /** Replies that a second replay does not repeat do not count as other ones. */
   | { readonly type: "Replayed"; readonly hasOtherReplies: boolean }
+  /** The next three concern only the policy `Repair`. A peer's snapshot at `index` is about to replace the state. */
+  | { readonly type: "Copying"; readonly index: number }
+  /** Another program has written to the state. */
+  | { readonly type: "Edited"; readonly voters: readonly NodeId[] }
+  /** Whether the node holds its replies back because its commands have written something else than a peer's. */
+  | { readonly type: "Suspected"; readonly hasOtherWrites: boolean }
   | { readonly type: "Marked"; readonly mark: Mark }
   /** A peer's snapshot has replaced the state. `from` is set if this node has asked for it. */
   | { readonly type: "Restored"; readonly from: Option<NodeId> }
@@ -110,18 +153,28 @@ export type GuardEvent =
     readonly isHashing: boolean;
     /** Whether a leader has named an index for that comparison, which this node has yet to reach. */
     readonly isCatchingUp: boolean;
+    /** The rest concerns only the policy `Repair`. These members have not answered the last request for their digests. */
+    readonly unreachable?: readonly NodeId[];
+    /** The old voters of a joint configuration. */
+    readonly outgoing?: readonly NodeId[];
+    /** Whether the state awaits a snapshot already. */
+    readonly isReplacing?: boolean;
   };
 
 export type Compare = Extract<GuardEvent, { type: "Compare" }>;
 
 export type GuardAction =
-  /** Store `storedOf(guard)`. */
+  /** Store `storedOf(guard)`, or the `StoredRepair` of its policy. */
   | { readonly type: "Store" }
   /** Take a snapshot, because no replay could rebuild this state. A failure does not cancel the later actions. */
   | { readonly type: "TakeSnapshot" }
   /** Like `TakeSnapshot`, unless a second replay reproduces `mark`. The log then stays, from which corrected code can start. */
   | { readonly type: "KeepState"; readonly mark: Mark }
-  | { readonly type: "Stop"; readonly refusal: Refusal };
+  | { readonly type: "Stop"; readonly refusal: Refusal }
+  /** Replace the state with that of one of the `donors`. There is no `divergence` if a restart has interrupted the repair. */
+  | { readonly type: "Repair"; readonly donors: readonly NodeId[]; readonly divergence: Option<Divergence> };
+
+export const STORE: GuardAction = { type: "Store" };
 
 export type GuardStep = readonly [Guard, readonly GuardAction[]];
 
@@ -153,7 +206,40 @@ export function storedOf({ marks, obeyed, verdict }: Guard): StoredGuard {
 
 export function reportOf(guard: Guard): GuardReport {
   const marks = isVouching(guard) ? guard.marks : [];
-  return { marks, choice: pipe(guard.choice, O.match(() => "", formatChoice)) };
+  const report = { marks, choice: pipe(guard.choice, O.match(() => "", formatChoice)) };
+  return guard.policy.type === "Repair" ? { ...report, isCopy: guard.policy.copiedAt > 0 } : report;
+}
+
+/** The states of this node and its peers, which settle a difference in their replies. */
+export function comparisonsOf(guard: Guard): readonly Comparison[] {
+  return comparisonsAmong(guard.id, allMarks(guard));
+}
+
+/** Whether a majority has had one of this node's marks. */
+export function isConfirmed(guard: Guard, voters: readonly NodeId[]): boolean {
+  return comparisonsOf(guard).some(([, votes]) =>
+    tallyVotes(votes.get(guard.id) ?? "", votes, voters).type === "Confirmed"
+  );
+}
+
+/** Whether the node accepts requests, but holds their answers back until its peers have confirmed its state. */
+export function awaitsPeers({ policy, standing }: Guard): boolean {
+  return standing.type === "Unverified" || (policy.type === "Repair" && policy.isUnconfirmed);
+}
+
+/** The index from which on a killed node needs a comparison of the states, or 0. */
+export function wantedIndex({ standing }: Guard, members: readonly NodeId[]): number {
+  return standing.type === "Unverified" && members.length > 1 ? standing.tail.last : 0;
+}
+
+/** Call with each applied index during the replay, and again after each answer. */
+export function dueCheck({ standing }: Guard, index: number): ReplayCheck | null {
+  if (standing.type === "Checking" && standing.mark.index === index) {
+    return { type: "Hash", kind: standing.lacksKind ? O.none : O.some(standing.mark.kind) };
+  }
+  if (standing.type !== "Replaying" || standing.tail.last !== index) return null;
+  const { first, last } = standing.tail;
+  return standing.hasChangedReplies ? { type: "ReplayAgain", last } : { type: "CompareReplies", confirmed: first - 1 };
 }
 
 /**

@@ -1,5 +1,4 @@
-// A mark is a hash of a node's state at one log entry. A node stores its latest marks, so that its next start can tell
-// whether replaying the log gives the same state, and it compares them with its peers'. `guard.ts` draws the conclusions.
+// Marks, and which of them a replay can check. `guard.ts` draws the conclusions.
 import type { EntryId } from "../entry.ts";
 import type { Log } from "../log.ts";
 
@@ -10,11 +9,12 @@ import type { Log } from "../log.ts";
  * - `encoded`: the bytes of a snapshot, and the value that the `stateCodec` decodes from them.
  * - `valueDigested`: a state without a codec, and the machine's `digest`.
  * - `digested`: the bytes of a snapshot, and the machine's `digest`.
+ * - `digest`: only the machine's `digest`, under the policy `Repair`. No node stores it.
  *
  * 0.16.0 stored `part`, `full` and `decoded`, and also `digested` for a state without a codec. A start checks those, but no
  * node takes them.
  */
-export type MarkKind = "value" | "encoded" | "valueDigested" | "digested" | "part" | "full" | "decoded";
+export type MarkKind = "value" | "encoded" | "valueDigested" | "digested" | "digest" | "part" | "full" | "decoded";
 
 export interface Mark extends EntryId {
   readonly kind: MarkKind;
@@ -24,6 +24,11 @@ export interface Mark extends EntryId {
   readonly appVersion: number;
   /** The entries up to `index` that were still in the log, and that `skipEntries` listed. */
   readonly skipped: readonly number[];
+}
+
+/** A colon in the digest would separate two parts. Peers name only the index, and compare their versions themselves. */
+export function digestMark(index: number, digest: string): Mark {
+  return { index, term: 0, kind: "digest", hash: digest.replaceAll(":", ";"), appVersion: 0, skipped: [] };
 }
 
 /** How many marks a node keeps in memory, for peers that are behind. */

@@ -36,6 +36,18 @@ export interface PeerDifference {
   readonly groups: readonly (readonly NodeId[])[];
 }
 
+/** A difference between digests, with what a repair needs to know about it. */
+export interface Divergence {
+  readonly index: number;
+  /** The digest of each node that has one at `index`. */
+  readonly digests: Votes;
+  /** The nodes that agree and include a majority of the voters, not counting copies. Empty if there is no such group. */
+  readonly majority: readonly NodeId[];
+  /** All other nodes that have a digest at `index`. */
+  readonly differing: readonly NodeId[];
+  readonly copies: readonly NodeId[];
+}
+
 /** `own` is the node's hash. Learners have no vote, but they can be outvoted. */
 export function tallyVotes(own: string, votes: Votes, voters: readonly NodeId[]): Tally {
   const cast = [...votes].filter(([id]) => voters.includes(id));
@@ -75,12 +87,22 @@ export function verdictOf(
   return verdicts.find(({ type }) => type === "Outvoted") ?? verdicts.at(-1) ?? null;
 }
 
-/** Whether a voter has had another state than this node, and no majority has had this node's state then or since. */
-export function isInDoubt(id: NodeId, marks: ReadonlyMap<NodeId, readonly Mark[]>, voters: readonly NodeId[]): boolean {
+/**
+ * Whether a voter has had another state than this node, and no majority has had this node's state then or since. The `awaited`
+ * nodes count for this node's state at that entry until they report otherwise.
+ */
+export function isInDoubt(
+  id: NodeId,
+  marks: ReadonlyMap<NodeId, readonly Mark[]>,
+  voters: readonly NodeId[],
+  awaited: readonly NodeId[] = [],
+): boolean {
   for (const own of (marks.get(id) ?? []).toReversed()) {
     const votes = votesOf(comparableWith(own, marks));
     if (tallyVotes(own.hash, votes, voters).type === "Confirmed") return false;
-    if ([...votes].some(([peer, hash]) => voters.includes(peer) && !isSameState(hash, own.hash))) return true;
+    if (![...votes].some(([peer, hash]) => voters.includes(peer) && !isSameState(hash, own.hash))) continue;
+    const hoped = new Map([...awaited.map((peer): readonly [NodeId, string] => [peer, own.hash]), ...votes]);
+    return tallyVotes(own.hash, hoped, voters).type !== "Confirmed";
   }
   return false;
 }

@@ -1,9 +1,7 @@
 // Decides whether the state of a node that was killed is still right, after it has replayed its log.
 //
-// Such a node has no *mark*, a hash of its state, for the last entries that it had applied, so it cannot check the
-// replay by itself. It takes new marks and compares them with those of the *witnesses*, the voters that kept running.
-// One witness with the same state confirms it. Otherwise the node is outvoted, once all other voters have reported or
-// its wait is over.
+// Such a node has no mark for its tail, so it takes new marks and compares them with those of the witnesses. One witness with
+// the same state confirms it. Otherwise the node is outvoted, once all other voters have reported or its wait is over.
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 import { isSameState, type Mark } from "./mark.ts";

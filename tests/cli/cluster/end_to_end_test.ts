@@ -1,5 +1,5 @@
 /** Backup, restore, recovery and restarts of real nodes. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertGreater } from "@std/assert";
 import { backupCommand, recoverCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
@@ -45,7 +45,7 @@ releaseTest(
     const first = await leaderOf(restored);
     for (const server of restored) assertEquals(await read(server, 101), [...values(100), "nothing"]);
     // Only the date keeps a second restore of this backup from giving out the same indexes.
-    assertEquals(first.node.status().applied > 1_000 * (startedAt - Date.UTC(2020, 0)), true);
+    assertGreater(first.node.status().applied, 1_000 * (startedAt - Date.UTC(2020, 0)));
     await write(first, 100, 110);
     for (const server of restored) assertEquals(await read(server, 110), values(110));
   }),

@@ -25,12 +25,14 @@ export const START: GuardStart = {
 export function after([guard, actions]: GuardStep, ...events: readonly GuardEvent[]): GuardStep {
   return events.reduce(([before, earlier]: GuardStep, event): GuardStep => {
     const [next, later] = stepGuard(before, event);
-    return [next, [...earlier, ...later]];
+    // A state without a hash has none of the present kind either.
+    const lacksKind = next.standing.type === "Checking" && next.standing.lacksKind;
+    return after([next, [...earlier, ...later]], ...lacksKind ? [checked(null)] : []);
   }, [guard, actions]);
 }
 
 export function checked(hash: string | null): GuardEvent {
-  return hash === null ? { type: "CheckedOtherKind", hash: O.none, lastReplied: 0 } : { type: "Checked", hash };
+  return { type: "Checked", hash: O.fromNullable(hash) };
 }
 
 /** The standing, followed by the actions. */

@@ -1,8 +1,6 @@
 // Stops a host whose state differs from its peers', or from its own before a restart. The guard of core/marks/ decides. This
 // class reports events to it, and carries out its actions. A stop is an exception, like any failure of a host.
-//
-// A *mark* is a hash of the whole state at one log index. The *trail* is a running hash of the replies, and a *note* carries its
-// latest part to a peer. The guard *vouches* for a state that has passed its checks, and only such a state gets marks.
+// docs/maintainers/integrity.md defines the terms.
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import { O } from "../../../../core/fp_ts.ts";
 import * as guards from "../../../../core/marks/guard.ts";
@@ -224,22 +222,26 @@ export class HostGuard {
   }
 
   #checkReplay(entry: EntryId): void {
-    const checking = this.#guard.standing;
-    if (checking.type === "Checking" && checking.mark.index === entry.index) this.#checkMark(checking.mark);
-    const { standing } = this.#guard;
-    const { node, settings: { machine } } = this.#parts;
-    if (standing.type !== "Replaying" || standing.tail.last !== entry.index || machine === undefined) return;
-    const isChanged = this.#trailCheck.compare(standing.tail.first - 1) === "Changed";
-    const second = isChanged ? replayAgain(machine, node(), entry.index) : null;
-    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second.trail) });
-    this.#compare(node());
+    for (let due = guards.dueCheck(this.#guard, entry.index); due; due = guards.dueCheck(this.#guard, entry.index)) {
+      this.#step(this.#answer(due, entry));
+      if (guards.takesMarks(this.#guard)) this.#compare(this.#parts.node());
+    }
   }
 
-  #checkMark(mark: Mark): void {
-    const replayed = this.#marker.markNow(mark, mark.kind);
-    if (replayed !== null) return this.#step({ type: "Checked", hash: replayed.hash });
-    const other = mark.kind === this.#kind ? null : this.#marker.markNow(mark, this.#kind);
-    this.#step({ type: "CheckedOtherKind", hash: O.fromNullable(other?.hash), lastReplied: this.#trailCheck.last });
+  #answer(check: guards.ReplayCheck, entry: EntryId): guards.GuardEvent {
+    const { node, settings: { machine } } = this.#parts;
+    switch (check.type) {
+      case "Hash": {
+        const mark = this.#marker.markNow(entry, O.toNullable(check.kind) ?? this.#kind);
+        return { type: "Checked", hash: O.fromNullable(mark?.hash) };
+      }
+      case "CompareReplies":
+        return { type: "RepliesCompared", replies: this.#trailCheck.compare(check.confirmed) };
+      case "ReplayAgain": {
+        const second = machine === undefined ? null : replayAgain(machine, node(), check.last);
+        return { type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second.trail) };
+      }
+    }
   }
 
   #hasMark({ index }: EntryId): boolean {
@@ -262,11 +264,9 @@ export class HostGuard {
 
   /** Holds or releases the replies. */
   #review(): void {
-    const { standing } = this.#guard;
-    const isAlone = this.#parts.node().configuration.members.length <= 1;
-    if (standing.type === "Unverified" && !isAlone) this.#exchange.want(standing.tail.last);
+    this.#exchange.want(guards.wantedIndex(this.#guard, this.#parts.node().configuration.members));
     const mustHold = this.#exchange.review(this.#applied?.index ?? 0, () => guards.comparisonsOf(this.#guard), false);
-    this.isHolding = standing.type === "Unverified" || (mustHold && standing.type === "Serving");
+    this.isHolding = guards.awaitsPeers(this.#guard) || (mustHold && this.#guard.standing.type === "Serving");
     this.#markIfNamed();
   }
 

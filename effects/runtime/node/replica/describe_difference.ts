@@ -1,8 +1,7 @@
 // The evidence in an alarm about digests or replies that differ. It names nodes and indexes, but no command, reply or state.
 import type { NodeId } from "../../../../core/entry.ts";
-import { groupsOf } from "../../../../core/marks/peers.ts";
+import { type Divergence, groupsOf } from "../../../../core/marks/peers.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
-import type { Divergence } from "./divergence.ts";
 import type { ReplyDifference } from "./reply_check.ts";
 
 export function describeDivergence(divergence: Divergence): string {

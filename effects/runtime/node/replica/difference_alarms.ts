@@ -1,7 +1,7 @@
 // Words the alarm for replicas that differ, from the strongest evidence that a node has: its marks (`marks.ts`), its digests
 // (`replica_check.ts`), or the hashes of its replies (`reply_check.ts`). `integrity.ts` raises it.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { PeerDifference } from "../../../../core/marks/peers.ts";
+import type { Divergence, PeerDifference } from "../../../../core/marks/peers.ts";
 import { describeDifference, MARKS_ADVICE, nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { replicaAdvice } from "../../findings/difference_advice.ts";
 import type { AlertCode } from "../../findings/finding.ts";
@@ -10,7 +10,6 @@ import type { IntegrityStatus } from "../contract/raft_node.ts";
 import { describeDivergence, describeOtherReplies, LIKELY_CAUSE } from "./describe_difference.ts";
 import { peersOf } from "./integrity_requests.ts";
 import type { ReplicaCheck, ReplicaCheckParts } from "./replica_check.ts";
-import type { Divergence } from "./divergence.ts";
 import type { ReplyCheck } from "./reply_check.ts";
 
 export interface IntegrityAlarm {
@@ -64,10 +63,9 @@ export class DifferenceAlarms {
   }
 
   #digestsAlarm(divergence: Divergence): IntegrityAlarm {
-    const { engine: { node: { configuration: { voters } } }, protocols } = this.#parts;
+    const { abilities, engine: { node: { configuration: { voters } } } } = this.#parts;
     const { differing, digests, index, majority } = divergence;
-    // A node that speaks the Redis protocol is RaftKV, which has no user's `apply` to suspect.
-    const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
+    const cause = abilities.machine.hasFixedRules ? "" : `. ${LIKELY_CAUSE}`;
     const alarm = this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
     const awaited = peersOf(this.#parts).filter((peer) => voters.includes(peer) && !digests.has(peer));
     if (majority.length > 0 || awaited.length === 0) return alarm;

@@ -1,35 +1,27 @@
 // Reports a node's integrity problems, and decides which repair each one needs. See docs/reference/integrity.md.
-//
-// A replica is overwritten only with proof: its own checksums fail, or a majority of independent voters agree against
-// it. A replica with marks is never outvoted in this way, because the majority may run changed code (`marks.ts`). Without
-// proof, the operator names the right replica. The node whose snapshot replaces this one's state is the *donor*.
+// The guard decides about states that differ. docs/maintainers/integrity.md defines the terms.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
+import type { Divergence } from "../../../../core/marks/peers.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { KEEP_STATE } from "../../../machine/marks/keep_state.ts";
 import type { AnyApplier } from "./apply.ts";
-import { hasFixedRules } from "./mark_hashes.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { writeEntries } from "../../../wire/entry.ts";
 import { encode } from "../../../wire/writer.ts";
 import type { IntegrityStatus } from "../contract/raft_node.ts";
-import { doubtIn, withDoubt } from "../state/metadata.ts";
 import { describeDivergence } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
 import { ReplicaCheck } from "./replica_check.ts";
-import type { Divergence } from "./divergence.ts";
 import { ReplyCheck, type ReplyCheckParts } from "./reply_check.ts";
 import { StateRepair, type StateRepairParts } from "./state_repair.ts";
 import { type AlarmParts, DifferenceAlarms, type IntegrityAlarm, messageOf } from "./difference_alarms.ts";
 
 /** The code of each alarm in the log. */
 export const INTEGRITY_PROBLEM = "IntegrityProblem";
-
-/** A replica that diverges again this soon has a non-deterministic state machine, which a repair cannot fix. */
-const REPAIR_COOLDOWN_MS = 60 * 60_000;
 
 /** How long a requested repair waits for a donor that has not connected since this node's start. */
 const CONNECT_MS = 3_000;
@@ -49,26 +41,19 @@ export class Integrity {
   readonly #log: LogRepair;
   readonly #differences: DifferenceAlarms;
   #status: IntegrityStatus | undefined;
-  /** When a majority last outvoted this replica. */
-  #divergedAt = -Infinity;
   /** The episodes reported in this tick and in the previous one, so that each is logged only when it starts. */
   #alerts: { readonly current: string[]; readonly previous: readonly string[] } = { current: [], previous: [] };
 
   constructor(parts: IntegrityParts) {
     this.#parts = parts;
-    this.check = new ReplicaCheck(parts);
     this.repair = new StateRepair(parts);
     this.#log = new LogRepair(parts);
-    const hasReplyCheck = parts.settings.integrityCheckMs > 0 && !hasFixedRules(parts.machine);
+    const hasReplyCheck = parts.settings.integrityCheckMs > 0 && !parts.abilities.machine.hasFixedRules;
+    this.check = new ReplicaCheck(parts, hasReplyCheck, ({ divergence, donors }) => {
+      this.#repairOutvoted(donors, O.toNullable(divergence));
+    });
     this.replies = hasReplyCheck ? new ReplyCheck({ ...parts, check: this.check }) : null;
     this.#differences = new DifferenceAlarms(parts, this.check, this.replies);
-    const { local } = parts.cluster;
-    if (!parts.settings.strictReplay || parts.marks !== null) local.save(withDoubt(local.metadata, null));
-    // A repair that a restart has interrupted continues.
-    const donors = doubtIn(local.metadata)?.donors ?? [];
-    if (donors.length > 0) {
-      this.repair.replace(`Before its restart, ${nodeList(donors)} outvoted this node's state.`, donors);
-    }
     if (parts.marks === null || parts.marks.donor === null) return;
     // The log is replayed first, so that the node knows the current members, and saves all of its own state.
     parts.applier.checkReplay({
@@ -124,12 +109,11 @@ export class Integrity {
 
   /** Call when a snapshot has replaced the state. */
   restored(snapshot: Snapshot, isRepair: boolean): void {
-    const { cluster: { local }, logger, marks, trail } = this.#parts;
-    local.save(withDoubt(local.metadata, null));
+    const { logger, marks, trail } = this.#parts;
     const donor = this.repair.restored(snapshot);
     trail.restart(snapshot.index);
-    this.replies?.restored(snapshot.index);
     this.check.restored();
+    this.replies?.restored(snapshot.index);
     marks?.restored(donor);
     if (isRepair) logger.log("warn", "The state was repaired from a peer's snapshot", { index: snapshot.index });
     this.#copyIfChosen(); // The leader's snapshot may have come before the donor's.
@@ -137,7 +121,7 @@ export class Integrity {
 
   /** Advances the checks and the repairs, and raises the alarms that apply now. */
   tick(): void {
-    const { applier, machine, marks, settings } = this.#parts;
+    const { abilities, applier, marks, settings } = this.#parts;
     this.#alerts = { current: [], previous: this.#alerts.current };
     this.#status = undefined;
 
@@ -146,8 +130,7 @@ export class Integrity {
     const { divergence } = this.check;
     const difference = this.#differences.current();
     if (difference !== null) this.#raise(difference);
-    if (divergence !== null) this.#repairIfOutvoted(divergence);
-    if (marks === null && (settings.strictReplay || hasFixedRules(machine))) {
+    if (marks === null && (settings.strictReplay || abilities.machine.hasFixedRules)) {
       applier.setDispute(this.check.isDisputed && applier.corruption === null ? DISPUTED : null);
     }
     this.replies?.tick();
@@ -222,20 +205,16 @@ export class Integrity {
     this.#status = { problem, message: `${message}.` };
   }
 
-  #repairIfOutvoted(divergence: Divergence): void {
-    const { applier, clock, cluster, engine: { node }, logger } = this.#parts;
-    const { differing, digests, index, majority } = divergence;
-    const isOutvoted = majority.length > 0 && differing.includes(node.id);
-    // An edit explains a second difference.
-    const isRepeated = clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS && this.check.editedAt <= this.#divergedAt;
-    if (!isOutvoted || applier.corruption !== null || isRepeated) return;
-    this.#divergedAt = clock.now();
-    logger.log("warn", "A majority of independent voters has outvoted this node's state", {
+  #repairOutvoted(donors: readonly NodeId[], divergence: Divergence | null): void {
+    if (divergence === null) {
+      return this.repair.replace(`Before its restart, ${nodeList(donors)} outvoted this node's state.`, donors);
+    }
+    const { digests, index } = divergence;
+    this.#parts.logger.log("warn", "A majority of independent voters has outvoted this node's state", {
       index,
       digests: [...digests].map(([id, digest]) => `${id}=${digest}`).join(" "),
     });
-    cluster.local.save(withDoubt(cluster.local.metadata, majority));
-    this.repair.replace(`At index ${index}, ${describeDivergence(divergence)}.`, majority);
+    this.repair.replace(`At index ${index}, ${describeDivergence(divergence)}.`, donors);
   }
 }
 

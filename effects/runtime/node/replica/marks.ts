@@ -1,15 +1,14 @@
-// The shell of the guard (`core/marks/guard.ts`) in a node: takes marks, checks the replay after a start, exchanges marks
-// with peers, and executes the guard's actions. docs/reference/integrity.md describes the result.
-//
-// A *mark* is a hash of the whole state at one log index. The *trail* is a running hash of the replies, which covers the commands
-// after the last mark. The guard *vouches* for a state that has passed its checks, and only such a state gets marks.
+// The guard's shell for the policy `Stop` (`core/marks/guard.ts`): takes marks, checks the replay after a start, exchanges marks
+// with peers, and executes the guard's actions. docs/maintainers/integrity.md defines the terms.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { roomAbove } from "../../../../core/disk/reserve.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import {
+  awaitsPeers,
   comparisonsOf,
   differenceOf,
+  dueCheck,
   type Guard,
   type GuardAction,
   type GuardEvent,
@@ -18,11 +17,13 @@ import {
   isVouching,
   isWaiting,
   type Refusal,
+  type ReplayCheck,
   reportOf,
   startGuard,
   stepGuard,
   storedOf,
   takesMarks,
+  wantedIndex,
 } from "../../../../core/marks/guard.ts";
 import { hasMark, type Mark, type MarkKind } from "../../../../core/marks/mark.ts";
 import type { Comparison, PeerDifference } from "../../../../core/marks/peers.ts";
@@ -155,10 +156,12 @@ export class Marks {
     return standing.type === "Copying" ? standing.donor : null;
   }
 
-  /** The last entry of the tail, while a killed node waits for a witness. Otherwise null. */
-  get unverified(): number | null {
-    const { standing } = this.#guard;
-    return standing.type === "Unverified" ? standing.tail.last : null;
+  get awaitsPeers(): boolean {
+    return awaitsPeers(this.#guard);
+  }
+
+  get wantedIndex(): number {
+    return wantedIndex(this.#guard, this.#parts.engine.node.configuration.members);
   }
 
   get isHashing(): boolean {
@@ -348,34 +351,32 @@ export class Marks {
 
   /** The applier waits at the stored mark, or at a point of the stored trail. */
   async #checkReplay(isLast: boolean): Promise<void> {
-    const { applier: { index }, trail } = this.#parts;
-    const { standing } = this.#guard;
+    const { applier: { index }, logger, signal, system, trail } = this.#parts;
     this.#trailCheck.reached(index, trail);
-    if (standing.type === "Checking" && standing.mark.index === index) await this.#checkMark(standing.mark);
-    if (isLast && this.#guard.standing.type !== "Refused") await this.#checkReplies();
-  }
-
-  async #checkMark(mark: Mark): Promise<void> {
-    const hash = await this.#hash(mark.kind);
-    if (hash !== null) return this.#step({ type: "Checked", hash });
-    const kind = markKindFor(this.#parts.machine);
-    const other = kind === null || kind === mark.kind ? null : await this.#hash(kind);
-    this.#step({ type: "CheckedOtherKind", hash: O.fromNullable(other), lastReplied: this.#trailCheck.last });
-  }
-
-  async #checkReplies(): Promise<void> {
-    const { logger, system } = this.#parts;
-    const { standing } = this.#guard;
-    const replies = this.#trailCheck.compare(standing.type === "Replaying" ? standing.tail.first - 1 : 0);
-    if (replies !== "Same" && system.sessions.size > 0) {
+    for (let due = dueCheck(this.#guard, index); due && !signal.aborted; due = dueCheck(this.#guard, index)) {
+      this.#step(await this.#answer(due));
+    }
+    if (!isLast || this.#guard.standing.type === "Refused") return;
+    if (this.#trailCheck.compare(0) !== "Same" && system.sessions.size > 0) {
       logger.log("warn", "The replay has given other replies than before, so retries of those commands fail");
       system.sessions.forgetReplies();
     }
-    if (this.#guard.standing.type !== "Replaying") return;
-    const { last } = this.#trailCheck;
-    const second = replies === "Changed" ? await replayAgain(this.#parts, this.#replayedFrom, last) : null;
-    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second.trail) });
-    this.#compare();
+    if (this.awaitsPeers) this.#compare();
+  }
+
+  async #answer(check: ReplayCheck): Promise<GuardEvent> {
+    switch (check.type) {
+      case "Hash": {
+        const kind = O.toNullable(check.kind) ?? markKindFor(this.#parts.machine);
+        return { type: "Checked", hash: O.fromNullable(kind && await this.#hash(kind)) };
+      }
+      case "CompareReplies":
+        return { type: "RepliesCompared", replies: this.#trailCheck.compare(check.confirmed) };
+      case "ReplayAgain": {
+        const second = await replayAgain(this.#parts, this.#replayedFrom, check.last);
+        return { type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second.trail) };
+      }
+    }
   }
 
   /** Sends this node's marks to every peer, which responds with its own. */

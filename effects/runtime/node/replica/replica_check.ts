@@ -1,25 +1,22 @@
-// Periodically verifies this replica's stored state and compares its digests with its peers'.
-//
-// A *digest* is the state machine's own hash of its state at one log index. A state that came from a peer's snapshot is a *copy*.
-// It shares that peer's faults, so it does not count towards a majority. It counts again once it has matched every voter,
-// because any later difference has arisen after the copying.
+// The guard's shell for the policy `Repair` (`core/marks/repair.ts`): takes digests, asks the peers for theirs, and executes the
+// guard's actions. It also verifies the stored files. docs/maintainers/integrity.md defines the terms.
+import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { byIndex, type Comparison, groupsOf, tallyVotes } from "../../../../core/marks/peers.ts";
+import * as guards from "../../../../core/marks/guard.ts";
+import { digestMark } from "../../../../core/marks/mark.ts";
+import type { Comparison, Divergence } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
-import { managedOf } from "../../../machine/abilities.ts";
 import type { AnyApplier } from "./apply.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { Marks } from "./marks.ts";
 import type { AnyMachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
-import { digestsIn, type Divergence, findDivergence, lastAgreement } from "./divergence.ts";
+import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf } from "./integrity_requests.ts";
+import { doubtIn, withDoubt } from "../state/metadata.ts";
 
 /** Peers compare digests only if they name the same number. Raise it if RaftKV or a store hashes in another way. */
 const SCHEME_VERSION = 8;
-
-const MAX_DIGESTS = 32;
 
 /** Comparing is cheap, so it runs several times per check period to pick up the peers' results promptly. */
 const POLLS_PER_PERIOD = 12;
@@ -41,20 +38,18 @@ export interface ReplicaCheckParts extends PeerParts {
   readonly snapshots: Pick<AnyMachineSnapshots, "failed" | "scrub">;
 }
 
+type RepairAction = Extract<guards.GuardAction, { type: "Repair" }>;
+
 export class ReplicaCheck {
-  /** The result of the last comparison. */
-  divergence: Divergence | null = null;
-  /** Whether a majority has had another digest, or none could reach one, and nothing has settled that since. */
-  isDisputed = false;
-  /** When this node last noticed a write by another program. */
-  editedAt = -Infinity;
   readonly #parts: ReplicaCheckParts;
+  readonly #repair: (action: RepairAction) => void;
+  #guard: guards.Guard;
   /** The number of digests that have failed in a row, and the error of the last one. */
   #failures = { count: 0, reason: "" };
-  /** What each peer has last reported, so that a dispute does not end whenever a peer is unreachable. */
-  readonly #lastDigests = new Map<NodeId, Report>();
-  /** Replaced on restore, which lets work in flight detect that its result is obsolete. */
-  #digests = new Map<number, string>();
+  /** Counts the events that make a digest in flight obsolete. */
+  #changes = 0;
+  /** The members that have not answered the last request for their digests. */
+  #unreachable: readonly NodeId[] = [];
   #periodMs: number;
   #checkedAt = -Infinity;
   #isChecking = false;
@@ -64,17 +59,31 @@ export class ReplicaCheck {
   /** The time and the applied index of the last comparison with the peers. */
   #poll: { readonly at: number; readonly index: number };
 
-  constructor(parts: ReplicaCheckParts) {
+  /** `isConfirmable` says whether anything asks the peers for a comparison. It may call `repair` at once. */
+  constructor(parts: ReplicaCheckParts, isConfirmable: boolean, repair: (action: RepairAction) => void) {
+    const { cluster: { local }, identity, machine, marks, settings } = parts;
     this.#parts = parts;
+    this.#repair = repair;
+    const keepsDoubt = settings.strictReplay && marks === null;
+    if (!keepsDoubt) local.save(withDoubt(local.metadata, null));
+    // Without a record, the state may be a copy.
+    const stored = { copiedAt: local.metadata.copiedAt ?? 1, doubt: O.fromNullable(doubtIn(local.metadata)?.donors) };
+    const step = guards.startRepairing(
+      identity.id,
+      stored,
+      keepsDoubt && isConfirmable && machine.digest !== undefined,
+    );
+    [this.#guard] = step;
+    this.#take(step);
     this.#periodMs = parts.settings.integrityCheckMs;
     this.#poll = { at: parts.clock.now(), index: parts.applier.index };
   }
 
   /** Only nodes that run the same software versions compare digests. A tie-breaker follows its cluster's. */
   get #scheme(): string {
-    const { cluster, machine, settings } = this.#parts;
+    const { abilities, cluster, settings } = this.#parts;
     const { appVersion } = settings.appVersion === TIE_BREAKER_APP_VERSION ? cluster.local.metadata : settings;
-    return `state ${SCHEME_VERSION}/${hasOwnDigest(machine) ? 0 : appVersion}`;
+    return `state ${SCHEME_VERSION}/${abilities.machine.hasOwnDigest ? 0 : appVersion}`;
   }
 
   get isHashing(): boolean {
@@ -86,15 +95,23 @@ export class ReplicaCheck {
     return this.#failures.count >= MIN_FAILURES_FOR_ALARM ? this.#failures.reason : null;
   }
 
-  /** Whether a majority has had one of this node's digests. */
-  get isConfirmed(): boolean {
-    const { configuration: { voters }, id } = this.#parts.engine.node;
-    return this.comparisons().some(([, votes]) => tallyVotes(votes.get(id) ?? "", votes, voters).type === "Confirmed");
+  /** The result of the last comparison. */
+  get divergence(): Divergence | null {
+    const { policy } = this.#guard;
+    return policy.type === "Repair" ? policy.divergence : null;
+  }
+
+  /** Whether the node must refuse requests. */
+  get isDisputed(): boolean {
+    return this.#guard.standing.type === "Suspended";
+  }
+
+  get awaitsPeers(): boolean {
+    return guards.awaitsPeers(this.#guard);
   }
 
   comparisons(): readonly Comparison[] {
-    const { id } = this.#parts.engine.node;
-    return byIndex(digestsIn(new Map(this.#lastDigests).set(id, this.#ownReport))).filter(([, votes]) => votes.has(id));
+    return guards.comparisonsOf(this.#guard);
   }
 
   /** Takes a digest whatever the schedule says. Call between batches. */
@@ -104,53 +121,47 @@ export class ReplicaCheck {
 
   /** Asks the peers for their digests, unless that is in progress. */
   async compareNow(): Promise<void> {
-    if (this.#isComparing || this.#digests.size === 0) return;
+    if (this.#isComparing || this.#guard.marks.length === 0) return;
     this.#isComparing = true;
-    await this.#compare();
+    await this.#askPeers();
     this.#isComparing = false;
   }
 
   /** The response to a peer's `Digests` request. */
   report(): Bytes {
-    return encodeDigests(this.#scheme, this.#ownReport);
-  }
-
-  get #ownReport(): Report {
-    return { digests: this.#digests, isCopy: this.#copiedAt > 0 };
+    const { isCopy = false, marks } = guards.reportOf(this.#guard);
+    return encodeDigests(this.#scheme, { digests: new Map(marks.map(({ hash, index }) => [index, hash])), isCopy });
   }
 
   /** Call before a peer's snapshot can replace the state. Resolves when a restart can no longer hide the copy. */
   async copying(index: number): Promise<void> {
-    const { cluster: { local }, signal, storage } = this.#parts;
-    local.save({ ...local.metadata, copiedAt: Math.max(index, this.#copiedAt) });
-    this.#digests = new Map();
+    const { signal, storage } = this.#parts;
+    this.#change({ type: "Copying", index });
     if (!signal.aborted) await storage.sync();
-  }
-
-  /** See `NodeMetadata.copiedAt`. Without a record, the state may be a copy. */
-  get #copiedAt(): number {
-    return this.#parts.cluster.local.metadata.copiedAt ?? 1;
   }
 
   timeAdvancing(from: number, to: number): void {
     if (from > 0 && this.#isDue(MIN_GAP_PERIODS) && crossesPeriod(from, to, this.#periodMs)) void this.#check();
   }
 
-  /** Call when another program has written to the state. No earlier digest says anything about it any more. */
+  /** Call when another program has written to the state. */
   edited(): void {
-    this.#digests = new Map();
-    this.editedAt = this.#parts.clock.now();
+    this.#change({ type: "Edited", voters: this.#parts.engine.node.configuration.voters });
+  }
+
+  /** Call with whether the node holds its replies back because a peer has written something else. */
+  suspected(hasOtherWrites: boolean): void {
+    this.#step({ type: "Suspected", hasOtherWrites });
   }
 
   /** Call when a snapshot has replaced the state. */
   restored(): void {
-    this.#digests = new Map();
-    this.divergence = null;
-    this.isDisputed = false;
+    this.#change({ type: "Restored", from: O.none });
   }
 
   tick(): void {
     const { applier, clock, marks, settings: { integrityCheckMs: checkMs } } = this.#parts;
+    if (O.isSome(this.#guard.doubtSince)) this.#compare();
     if (checkMs === 0 || clock.now() - this.#poll.at < checkMs / POLLS_PER_PERIOD) return;
     const isIdle = applier.index === this.#poll.index && applier.index === applier.dequeued;
     this.#poll = { at: clock.now(), index: applier.index };
@@ -163,7 +174,7 @@ export class ReplicaCheck {
       if (applier.isWithheld && marks === null) check();
       else applier.whenAtRest(check);
     }
-    if (this.#digests.size > 0) void this.#compare();
+    if (this.#guard.marks.length > 0) void this.#askPeers();
   }
 
   /** Whether a check may begin, and the last one began at least this many periods ago. */
@@ -186,16 +197,18 @@ export class ReplicaCheck {
 
   async #takeDigest(): Promise<void> {
     const { applier, logger, machine, marks, signal, system } = this.#parts;
-    const digests = this.#digests;
+    const changes = this.#changes;
     const index = applier.index;
     const wasComparable = marks === null && supports(system.cluster.version, "integrityChecks");
     this.#hashing++;
     try {
       const digest = await machine.digest?.();
-      if (digest !== undefined && wasComparable && digests === this.#digests) this.#record(index, String(digest));
+      if (digest !== undefined && wasComparable && changes === this.#changes) {
+        this.#step({ type: "Marked", mark: digestMark(index, String(digest)) });
+      }
       this.#failures.count = 0;
     } catch (error) {
-      if (digests === this.#digests && !signal.aborted && !applier.suspendIfCorrupt(error)) {
+      if (changes === this.#changes && !signal.aborted && !applier.suspendIfCorrupt(error)) {
         this.#failures = { count: this.#failures.count + 1, reason: reasonOf(error) };
         if (this.failure === null) logger.log("warn", "The state machine's digest failed", { error: reasonOf(error) });
       }
@@ -203,69 +216,59 @@ export class ReplicaCheck {
     this.#hashing--;
   }
 
-  #record(index: number, digest: string): void {
-    this.#digests.set(index, digest);
-    if (this.#digests.size > MAX_DIGESTS) this.#digests.delete(Math.min(...this.#digests.keys()));
+  async #askPeers(): Promise<void> {
+    const changes = this.#changes;
+    const answered: NodeId[] = [];
+    await Promise.all(
+      peersOf(this.#parts).map(async (from) => {
+        const response = await ask(this.#parts, from, { type: "Digests" });
+        if (response === null) return;
+        answered.push(from);
+        // The digests of another scheme are never compared.
+        const { digests = [], isCopy = true } = decodeDigests(this.#scheme, response) ?? {};
+        const marks = [...digests].map(([index, digest]) => digestMark(index, digest));
+        this.#step({ type: "Heard", from, report: { marks, choice: "", isCopy } });
+      }),
+    );
+    const { configuration: { members }, id } = this.#parts.engine.node;
+    this.#unreachable = members.filter((member) => member !== id && !answered.includes(member));
+    if (changes === this.#changes && !this.#parts.signal.aborted) this.#compare();
   }
 
-  async #compare(): Promise<void> {
-    const own = this.#digests;
-    const reports = await this.#collectReports();
-    if (own !== this.#digests || this.#parts.signal.aborted) return;
-    this.#reviewDispute();
-    const { configuration: { voters, votersOutgoing }, id } = this.#parts.engine.node;
-    const agreedAt = lastAgreement(reports, [id, ...voters, ...votersOutgoing]);
-    this.#endCopyIfAgreed(agreedAt);
-    const found = findDivergence(reports, voters, agreedAt); // Equal states settle earlier differences.
-    // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
-    const sidesOf = (divergence: Divergence | null): string => `${divergence?.differing}/${divergence?.majority}`;
-    if (sidesOf(found) !== sidesOf(this.divergence)) this.divergence = found;
+  #compare(): void {
+    const { applier, clock, engine: { node: { configuration } }, settings } = this.#parts;
+    this.#step({
+      type: "Compare",
+      members: configuration.members,
+      voters: configuration.voters,
+      outgoing: configuration.votersOutgoing,
+      unreachable: this.#unreachable,
+      now: clock.now(),
+      periodMs: settings.integrityCheckMs / POLLS_PER_PERIOD,
+      waitMs: 0,
+      isHashing: this.isHashing,
+      isCatchingUp: false,
+      isReplacing: applier.corruption !== null || applier.isRestoring,
+    });
   }
 
-  /** Resolves with this node's report, and with those of the peers that respond with comparable digests. */
-  async #collectReports(): Promise<ReadonlyMap<NodeId, Report>> {
-    const reports = new Map<NodeId, Report>([[this.#parts.engine.node.id, this.#ownReport]]);
-    const askPeer = async (peer: NodeId): Promise<void> => {
-      const response = await ask(this.#parts, peer, { type: "Digests" });
-      if (response === null) return;
-      const report = decodeDigests(this.#scheme, response);
-      if (report !== null) reports.set(peer, report);
-      this.#lastDigests.set(peer, report ?? { digests: new Map(), isCopy: true });
-    };
-    await Promise.all(peersOf(this.#parts).map(askPeer));
-    return reports;
+  #change(event: guards.GuardEvent): void {
+    this.#changes++;
+    this.#step(event);
   }
 
-  /** A copy counts again once all voters have had its state. Its earlier digests must not count, so they are dropped. */
-  #endCopyIfAgreed(agreedAt: number): void {
-    const { applier, cluster: { local } } = this.#parts;
-    if (this.#copiedAt === 0 || agreedAt < this.#copiedAt || applier.corruption !== null || applier.isRestoring) return;
-    for (const index of this.#digests.keys()) {
-      if (index < agreedAt) this.#digests.delete(index);
+  #step(event: guards.GuardEvent): void {
+    this.#take(guards.stepGuard(this.#guard, event));
+  }
+
+  #take([guard, actions]: guards.GuardStep): void {
+    const { local } = this.#parts.cluster;
+    const { policy } = guard;
+    this.#guard = guard;
+    for (const action of actions) {
+      if (action.type === "Repair") this.#repair(action);
+      if (action.type !== "Store" || policy.type !== "Repair") continue;
+      local.save(withDoubt({ ...local.metadata, copiedAt: policy.copiedAt }, O.toNullable(policy.doubt)));
     }
-    local.save({ ...local.metadata, copiedAt: 0 });
   }
-
-  /** A digest covers the whole state, so the latest index at which anything is decided counts. Copies count too. */
-  #reviewDispute(): void {
-    const { configuration: { members, voters }, id } = this.#parts.engine.node;
-    for (const peer of this.#lastDigests.keys()) if (!members.includes(peer)) this.#lastDigests.delete(peer);
-    let hasDifference = false;
-    for (const [, votes] of this.comparisons()) {
-      const own = votes.get(id);
-      if (own === undefined) continue;
-      const { type } = tallyVotes(own, votes, voters);
-      if (type !== "Open") {
-        this.isDisputed = type !== "Confirmed";
-        return;
-      }
-      hasDifference ||= groupsOf(votes).length > 1;
-    }
-    this.isDisputed &&= hasDifference;
-  }
-}
-
-/** Whether raftfold computes the digest, which is then the same in every release of the program. */
-export function hasOwnDigest(machine: object): boolean {
-  return managedOf(machine)?.effectOf !== undefined;
 }

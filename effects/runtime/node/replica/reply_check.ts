@@ -1,8 +1,7 @@
 // Compares a node's replies with those of its peers, so that a changed or nondeterministic `apply` is noticed within a round trip.
 //
-// Each reply is hashed into the node's *trail*. A *note* with the latest part of that trail accompanies ordinary messages
-// (`machine/marks/reply_exchange.ts`). Replies that differ prove nothing, because a release may reword one. So the nodes then
-// compare their states, by marks or by digests, and this class holds the replies of local callers back until that has decided.
+// Replies that differ prove nothing, because a release may reword one. So the nodes then compare their states, and this class holds
+// the replies of local callers back until the guard has decided. docs/maintainers/integrity.md defines the terms.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { majorityAt } from "../../../../core/marks/replies.ts";
@@ -17,12 +16,11 @@ import { decode, type Reader } from "../../../wire/reader.ts";
 import { Slab } from "../../../wire/slab.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { supports } from "../state/cluster_versions.ts";
-import { doubtIn, withDoubt } from "../state/metadata.ts";
 import type { AnyApplier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
 import type { PeerParts } from "./integrity_requests.ts";
 import type { Marks } from "./marks.ts";
-import { hasOwnDigest, type ReplicaCheck } from "./replica_check.ts";
+import type { ReplicaCheck } from "./replica_check.ts";
 
 /** A database that was only copied or touched looks edited too, so the wait for its digest is no alarm for this long. */
 const QUIET_EDIT_MS = 5_000;
@@ -67,30 +65,27 @@ export class ReplyCheck {
   readonly #needsSameAppVersion: boolean;
   readonly #writer = new Writer(64);
   readonly #slab = new Slab();
-  /** Whether the node has restarted in doubt or was edited, and no majority has had its digest since. */
-  #isUnconfirmed: boolean;
   /** The last index at which the state was hashed for a comparison, and whether it was edited since. */
   #hashed = { index: 0, isOutdated: false };
   #quietUntil = -Infinity;
   #isHolding = false;
 
   constructor(parts: ReplyCheckParts) {
-    const { check, clock, cluster, engine, machine, marks, settings, trail } = parts;
+    const { abilities: { machine: { hasOwnDigest } }, check, clock, engine, machine, marks, settings, trail } = parts;
     this.#parts = parts;
     this.#managed = managedOf(machine);
     this.#states = marks ?? (settings.strictReplay && machine.digest !== undefined ? check : null);
-    this.#needsSameAppVersion = marks === null ? !hasOwnDigest(machine) : machine.digest !== undefined;
+    this.#needsSameAppVersion = marks === null ? !hasOwnDigest : machine.digest !== undefined;
     trail.readsInstances = this.#states !== null;
     this.#exchange = new ReplyExchange(trail, engine.node.commit, {
       node: () => engine.node,
       now: () => clock.now(),
       waitMs: () => this.#states === null ? 0 : settings.electionMs,
-      showsOtherWrites: (bits) => this.#states !== null && hasOwnDigest(machine) && bits % 2 ** EFFECT_BITS !== 0,
+      showsOtherWrites: (bits) => this.#states !== null && hasOwnDigest && bits % 2 ** EFFECT_BITS !== 0,
       hashMs: () => marks?.hashMs ?? Infinity, // A digest may take minutes.
       onDifference: (peer, isFirst) => this.#differs(peer, isFirst),
     });
-    this.#isUnconfirmed = this.#states === check && doubtIn(cluster.local.metadata)?.donors.length === 0;
-    if (this.#isUnconfirmed) this.#exchange.want(Math.max(1, engine.node.commit));
+    if (check.awaitsPeers) this.#exchange.want(Math.max(1, engine.node.commit));
   }
 
   /** Null if there is none, or if the states will decide. */
@@ -106,7 +101,7 @@ export class ReplyCheck {
 
   /** Whether this database may have other rows than a peer, and answers nothing until the digests have decided. */
   get awaitsDigests(): boolean {
-    const isUnconfirmed = this.#isUnconfirmed && this.#parts.clock.now() >= this.#quietUntil;
+    const isUnconfirmed = this.#parts.check.awaitsPeers && this.#parts.clock.now() >= this.#quietUntil;
     return this.#isHolding && (isUnconfirmed || this.#exchange.hasOtherWrites);
   }
 
@@ -131,7 +126,6 @@ export class ReplyCheck {
   /** Call when a snapshot has replaced the state. */
   restored(index: number): void {
     this.#exchange.restored(index);
-    this.#isUnconfirmed = false;
     this.#setHolding(false, WRONG_STATE);
   }
 
@@ -166,17 +160,15 @@ export class ReplyCheck {
     if (isOutdated && index === applier.dequeued && !check.isHashing && applier.corruption === null) {
       this.#hashNow(index);
     }
-    if (this.#states === check && (this.#exchange.isUnsettled || this.#isUnconfirmed)) void check.compareNow();
+    if (this.#states === check && (this.#exchange.isUnsettled || check.awaitsPeers)) void check.compareNow();
     this.review();
   }
 
   /** Holds or releases the replies. Call when the guard or the digests have news. */
   review(): void {
-    const { applier, engine: { node }, marks } = this.#parts;
-    const unverified = marks?.unverified ?? null;
-    if (unverified !== null && node.configuration.members.length > 1) this.#exchange.want(unverified);
+    const { applier, check, marks } = this.#parts;
+    this.#exchange.want(marks?.wantedIndex ?? 0);
     this.#noticeEdit();
-    this.#isUnconfirmed &&= !this.#parts.check.isConfirmed;
     // A digest may take minutes, which a release that only rewords a reply must not cost. So only a mark extends the wait.
     const isContested = this.#exchange.review(
       applier.index,
@@ -184,10 +176,8 @@ export class ReplyCheck {
       marks?.isHashing ?? false,
     );
     const isWrong = applier.dispute !== null || applier.corruption !== null;
-    if (!isWrong && this.#states === this.#parts.check) {
-      this.#storeDoubt(this.#isUnconfirmed || (isContested && this.#exchange.hasOtherWrites));
-    }
-    const mustHold = isContested || this.#isUnconfirmed || unverified !== null;
+    if (!isWrong) check.suspected(isContested && this.#exchange.hasOtherWrites);
+    const mustHold = isContested || (this.#states?.awaitsPeers ?? false);
     this.#setHolding(mustHold && !isWrong, isWrong ? WRONG_STATE : null);
     this.#followLeader();
   }
@@ -200,17 +190,16 @@ export class ReplyCheck {
   /** Returns whether another program has written to the state, which is then withheld until a majority has its digest. */
   #noticeEdit(): boolean {
     if (!this.#managed?.wasEdited?.()) return false;
-    const { applier, check, clock, engine: { node: { configuration: { voters }, id } }, logger } = this.#parts;
+    const { applier, check, clock, logger } = this.#parts;
+    const wasAwaiting = check.awaitsPeers;
     check.edited();
     this.#hashed.isOutdated = this.#hashed.index > 0;
     this.#exchange.want(Math.max(1, applier.dequeued));
-    if (this.#isUnconfirmed || this.#states === null) return true;
-    const isAlone = voters.length === 1 && voters[0] === id;
-    const consequence = isAlone
-      ? "No other voter can check it"
-      : "This node answers again when a majority has its rows";
+    if (wasAwaiting || this.#states === null) return true;
+    const consequence = check.awaitsPeers
+      ? "This node answers again when a majority has its rows"
+      : "No other voter can check it";
     logger.log("warn", `Another program has written or copied the database. ${consequence}`);
-    this.#isUnconfirmed = !isAlone;
     this.#quietUntil = clock.now() + QUIET_EDIT_MS;
     return true;
   }
@@ -220,13 +209,6 @@ export class ReplyCheck {
     const { applier } = this.#parts;
     applier.batchEnd = this.#exchange.hashAt;
     if (applier.index === applier.dequeued && applier.corruption === null) this.appliedUpTo(applier.index);
-  }
-
-  /** A database keeps its state across a restart, as when the operator rolls a faulty release back, and so must its doubt. */
-  #storeDoubt(isInDoubt: boolean): void {
-    const { local } = this.#parts.cluster;
-    if (isInDoubt === (doubtIn(local.metadata) !== undefined)) return;
-    local.save(withDoubt(local.metadata, isInDoubt ? [] : null));
   }
 
   #differs(peer: NodeId, isFirst: boolean): void {

@@ -245,7 +245,11 @@ describe("integrity of a running cluster", () => {
     for (const id of [1, 4, 5]) cluster.counter(id).apply({ commands: [1000] });
     await add(1);
     await cluster.clock.advance(20_000);
-    assertEquals([await read(2), cluster.node(2).status().integrity?.problem], [E.right(2), "replicasDiffer"]);
+    assertEquals(cluster.node(2).status().integrity?.problem, "replicasDiffer");
+    left(await read(2)); // Only the third voter can say which side is right.
+    await start(3);
+    await cluster.clock.advance(30_000);
+    assertEquals([await read(1), await read(2)], [E.right(2), E.right(2)]);
   });
 
   it("nodes that have each lost a different entry fill each other's gaps without a leader", async () => {

@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
+import { digestMark } from "../../../../core/marks/mark.ts";
+import { findDivergence } from "../../../../core/marks/repair.ts";
 import { checkPeriodMs } from "../../../../core/marks/schedule.ts";
-import { findDivergence } from "../../../../effects/runtime/node/replica/divergence.ts";
 import {
   decodeDigests,
   decodeRequest,
@@ -10,9 +11,9 @@ import {
 
 /** Each string is a node, each character its digest at that index, and a space is no digest. Nodes 1 to 3 vote. Capitals mark a copy. */
 function compare(...nodes: readonly string[]) {
-  const digests = (text: string) => new Map([...[...text].entries()].filter(([, digest]) => digest !== " "));
+  const marks = (text: string) => [...text].flatMap((digest, index) => digest === " " ? [] : digestMark(index, digest));
   const reports = nodes.map((text, i) =>
-    [i + 1, { digests: digests(text.toLowerCase()), isCopy: /[A-Z]/.test(text) }] as const
+    [i + 1, { marks: marks(text.toLowerCase()), choice: "", isCopy: /[A-Z]/.test(text) }] as const
   );
   const found = findDivergence(new Map(reports), [1, 2, 3], -1);
   return found && { index: found.index, majority: found.majority, differing: found.differing };

@@ -136,7 +136,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "copy-counts-as-a-witness",
     area: "shell",
-    file: "effects/runtime/node/replica/divergence.ts",
+    file: "core/marks/repair.ts",
     find: " && !copies.includes(id);",
     replace: ";",
     description: "A node that copied a diverged leader's snapshot helps it to outvote the only correct replica.",
