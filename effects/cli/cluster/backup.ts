@@ -135,17 +135,19 @@ async function errorFromResponse(address: Address, response: Response): Promise<
   const text = await response.text().catch(() => "");
   const prefix = `Cannot take a backup from ${address}:`;
   if (status === 401) return new BadInput(`${prefix} the token is missing or invalid. ${TOKEN_ADVICE}`);
-  if (status === 504) return new Failure(`${prefix} ${NO_MAJORITY}`);
+  const { message, type } = errorIn(text);
+  // A snapshot that has failed has the same status as a timeout.
+  if (status === 504 && type !== "Unknown") return new Failure(`${prefix} ${NO_MAJORITY}`);
   if (status === 200) return new Failure(`${prefix} the response is not from a raftfold node.`);
-  return new Failure(`${prefix} it answered ${status}. ${errorMessageOf(text)}`.trim());
+  return new Failure(`${prefix} it answered ${status}. ${message}`.trim());
 }
 
-function errorMessageOf(body: string): string {
+function errorIn(body: string): { readonly message: string; readonly type?: unknown } {
   try {
-    const { error } = JSON.parse(body);
-    return typeof error.message === "string" ? error.message : "";
+    const { message, type } = JSON.parse(body).error;
+    return { message: typeof message === "string" ? message : "", type };
   } catch {
-    return "";
+    return { message: "" };
   }
 }
 

@@ -91,7 +91,8 @@ function saveDeletedData({ findings }: Trouble): Steps {
     (nodes) =>
       `Keep ${nodes} running, and pause the writes, which would soon cause a stop. Save the data with ` +
       "`raftfold backup FILE --http ADDRESS` (in a program, `node.backup()`). Then, if a majority of the voters still " +
-      "has its directories, replace the others as after a lost disk. Otherwise stop all nodes and restore the backup.",
+      "has its directories, replace the others as after a lost disk. Otherwise stop all nodes and restore the backup. " +
+      "If only the `sqlite` directory of a machine is gone, a restart gets it from a peer that still has one.",
   );
 }
 

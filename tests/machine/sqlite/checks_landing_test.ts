@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import fs from "node:fs";
 import { StartFailure } from "../../../effects/mod.ts";
+import { openWriter } from "../../../effects/machine/sqlite/database/open.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { waitFor } from "../../support/wait.ts";
@@ -52,6 +53,19 @@ Deno.test("a schema whose columns and search cannot be read is compared and back
   await using cluster = await Cluster.running(definition, {}, [1]);
   right(await cluster.node(1).backup()).close();
   assertEquals((await cluster.digests()).length, 1);
+});
+
+Deno.test("a running node whose directories are deleted can still be backed up, and leaves no file behind", async () => {
+  await using cluster = await Cluster.running(scripted("create table notes (text)"), {}, [1]);
+  await cluster.send([["insert into notes values ('the last copy')"]]);
+  for (const directory of [cluster.directory(1), `${cluster.root}/1`]) {
+    fs.rmSync(directory, { recursive: true });
+    const [image] = await Array.fromAsync(cluster.machine(1).snapshot());
+    const { database } = openWriter(":memory:", image);
+    assertEquals(database.prepare("select text from notes").get()?.text, "the last copy");
+    right(await cluster.node(1).backup()).close();
+  }
+  await waitFor("the removal of the copy", () => fs.readdirSync(cluster.root).length === 0);
 });
 
 /** Leaves no snapshot file, and no log from which the database could be rebuilt. */

@@ -141,9 +141,10 @@ export class FileStore implements Store {
     if (this.#files.freeBytes < COPY_ROOM * this.#writer.bytes) {
       throw new StoreFailure(`The volume of ${this.#files.directory} has no room for a copy of the database.`);
     }
-    const copy = this.#files.newTemporary();
+    const isLost = this.#isUnlinked();
+    const copy = isLost ? this.#files.newTemporaryElsewhere() : this.#files.newTemporary();
     try {
-      await this.#read((thread) => thread.run("copy", copy));
+      await (isLost ? this.#writer.copyTo(copy) : this.#read((thread) => thread.run("copy", copy)));
       yield* readChunks(copy);
     } finally {
       await removeDatabase(copy);

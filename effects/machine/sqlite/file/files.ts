@@ -2,10 +2,12 @@
 //
 // The database is `state-N.db`. A restore writes a file of its own, and renames it to the next number, so that no WAL and no
 // reader can meet the wrong database. A database that a repair has replaced stays as `replaced-N.db`.
+import { randomInt } from "node:crypto";
 import fs from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { O } from "../../../../core/fp_ts.ts";
 import { systemDisk } from "../../../base/disk/system_disk.ts";
+import { isMissing } from "../../../base/disk/unlinked.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { fsyncDirectory, renameFile } from "../../../base/platform/fsync.ts";
 import { Problem } from "../../../base/problem.ts";
@@ -105,6 +107,15 @@ export class DatabaseFiles {
   /** Creates an empty file, which the next start deletes. */
   newTemporary(): string {
     const path = join(this.directory, `temporary-${++this.#temporaries}.db`);
+    createFile(path);
+    return path;
+  }
+
+  /** Like `newTemporary`, in the nearest directory that still exists. A restore needs the deleted one to stay away. */
+  newTemporaryElsewhere(): string {
+    let directory = this.directory;
+    while (directory !== dirname(directory) && isMissing(directory)) directory = dirname(directory);
+    const path = join(directory, `temporary-${randomInt(2 ** 40)}.db`);
     createFile(path);
     return path;
   }

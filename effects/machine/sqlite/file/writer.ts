@@ -2,6 +2,7 @@
 // and migrates.
 //
 // Work that needs the database between two batches is a *task*. Tasks run in order, and no batch begins while one is queued.
+import { backup } from "node:sqlite";
 import { setTimeout as delay } from "node:timers/promises";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import type { Obstacle, ObstacleCause } from "../../abilities.ts";
@@ -293,6 +294,11 @@ export class Writer {
     } finally {
       this.#keptWalBytes = 0;
     }
+  }
+
+  /** Copies the present state while batches wait. No worker can open a database that was deleted, but it may be the last copy. */
+  async copyTo(path: string): Promise<void> {
+    await this.#committed(() => backup(this.connection.database, path));
   }
 
   /** Never rejects: the log or a snapshot still has whatever the database lacks. */
