@@ -7,7 +7,7 @@
 // - Silence: by default, etcd does not answer a leader of an older term, and neither did raftfold up to 0.17.0.
 //
 // The reducer corrects them for every host, so these are not public options. Only the readers of recordings from those
-// implementations set them, because a replay must take exactly the recorded steps. Each mark implies the later ones.
+// implementations set them, because a replay must take exactly the recorded steps. Each quirk implies the later ones.
 import type { Options } from "./options.ts";
 
 /** The options of a node that may come from a recording. */
@@ -63,7 +63,7 @@ export function withEtcdSilence(options: Options): ReplayOptions {
 }
 
 /** The public options alone. */
-export function withoutMarks(marked: ReplayOptions): Options {
-  const { etcdStalls: _stalls, etcdTrust: _trust, etcdReads: _reads, etcdSilence: _silence, ...options } = marked;
+export function withoutQuirks(replayed: ReplayOptions): Options {
+  const { etcdStalls: _stalls, etcdTrust: _trust, etcdReads: _reads, etcdSilence: _silence, ...options } = replayed;
   return options;
 }

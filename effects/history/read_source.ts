@@ -15,7 +15,7 @@ import { readRecords } from "../runtime/node/state/snapshot_contents.ts";
 import { Problem, reasonOf } from "../base/problem.ts";
 import type { SystemRecord } from "../machine/system_record.ts";
 import { isCorruption } from "../runtime/storage/health.ts";
-import { SYNC_MARK } from "../runtime/storage/log/sync_mark.ts";
+import { SYNC_POINT } from "../runtime/storage/log/sync_point.ts";
 import { sequenceOf } from "../runtime/storage/log/segment.ts";
 import { readChunks, readEnds, snapshotName } from "../runtime/storage/snapshots/snapshot_format.ts";
 import { StorageFailure } from "../runtime/storage/storage.ts";
@@ -72,7 +72,7 @@ async function readBackup(path: string): Promise<Source> {
 }
 
 /**
- * Reads the files in an order that suits a running node. The log only grows past the snapshots and the sync mark, so
+ * Reads the files in an order that suits a running node. The log only grows past the snapshots and the sync point, so
  * those are opened first. A node begins a segment only after finishing the one before, so the newest segment is read
  * first.
  */
@@ -92,14 +92,14 @@ async function readDirectory(path: string): Promise<Source> {
   }
 }
 
-/** The contents of the sync mark and of the segments, by file name, read in the order that `readDirectory` explains. */
+/** The contents of the sync point and of the segments, by file name, read in the order that `readDirectory` explains. */
 function readLogFiles(path: string): Map<string, Bytes> {
   const files = new Map<string, Bytes>();
   const load = (name: string): void => {
     const file = openIfPresent(join(path, name));
     if (file !== null) files.set(name, contentOf(file));
   };
-  load(SYNC_MARK);
+  load(SYNC_POINT);
   fs.readdirSync(path).filter((name) => sequenceOf(name) > 0).sort().reverse().forEach(load);
   return files;
 }

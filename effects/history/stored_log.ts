@@ -23,7 +23,7 @@ export interface StoredLog {
   readonly isSplit?: boolean;
 }
 
-/** `files` has the segments and the sync mark of the directory `path`, by name. */
+/** `files` has the segments and the sync point of the directory `path`, by name. */
 export function readStoredLog(files: ReadonlyMap<string, Bytes>, path: string): StoredLog {
   const whole = recoverLog(folderOf(files, path));
   if (E.isRight(whole)) {

@@ -16,7 +16,7 @@ import {
   withEtcdSilence,
   withEtcdStalls,
   withEtcdTrust,
-  withoutMarks,
+  withoutQuirks,
 } from "../../core/etcd_quirks.ts";
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../core/inflights.ts";
 import type { Log } from "../../core/log.ts";
@@ -71,7 +71,7 @@ const optionFields = t.intersection([
   }),
 ]);
 
-const LATER_MARKS = [
+const LATER_QUIRKS = [
   ["etcdTrust", checksPeers],
   ["etcdReads", checksEveryRead],
   ["etcdSilence", answersStaleLeaders],
@@ -86,7 +86,7 @@ function optionsCodec(hasQuirksByDefault: boolean): JsonCodec<Options> {
     // States before the recording format 1.5 have the stalls, and lack the field.
     const { etcdStalls = true, etcdTrust = hasQuirksByDefault, etcdReads = hasQuirksByDefault } = fields;
     const { etcdSilence = hasQuirksByDefault } = fields;
-    let options = withoutMarks(fields);
+    let options = withoutQuirks(fields);
     if (etcdStalls) options = withEtcdStalls(options);
     else if (etcdTrust) options = withEtcdTrust(options);
     else if (etcdReads) options = withEtcdReads(options);
@@ -95,12 +95,12 @@ function optionsCodec(hasQuirksByDefault: boolean): JsonCodec<Options> {
   }
 
   function encode(options: Options): ReplayOptions {
-    const fields = withoutMarks(options);
+    const fields = withoutQuirks(options);
     if (!avoidsStalls(options)) return fields;
     let encoded: ReplayOptions = { ...fields, etcdStalls: false };
-    for (const [mark, isFixed] of LATER_MARKS) {
+    for (const [quirk, isFixed] of LATER_QUIRKS) {
       const hasQuirk = !isFixed(options);
-      if (hasQuirk !== hasQuirksByDefault) encoded = { ...encoded, [mark]: hasQuirk };
+      if (hasQuirk !== hasQuirksByDefault) encoded = { ...encoded, [quirk]: hasQuirk };
       if (hasQuirk) break;
     }
     return encoded;

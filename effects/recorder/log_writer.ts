@@ -5,7 +5,7 @@
 // If the first node has stored data, the header has its whole state instead.
 import { E, pipe } from "../../core/fp_ts.ts";
 import type { NodeId } from "../../core/entry.ts";
-import { withoutMarks } from "../../core/etcd_quirks.ts";
+import { withoutQuirks } from "../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Options } from "../../core/options.ts";
 import { bootstrap } from "../../core/start.ts";
 import { shellOf } from "../json/shell_marks.ts";
@@ -134,7 +134,7 @@ export function isSameState(a: Node, b: Node): boolean {
 
 /** The options that differ from the defaults, or undefined if none do. */
 function nonDefaultOptions(options: Options): object | undefined {
-  const given = withoutMarks(options); // the version of the log implies the marks
+  const given = withoutQuirks(options); // the version of the log implies the quirks
   const others = Object.entries(given).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
   if (others.length === 0) return undefined;
   return Object.fromEntries(

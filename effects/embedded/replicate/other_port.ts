@@ -9,7 +9,7 @@ import { mayRead, mayWrite } from "../../base/platform/permissions.ts";
 import { logDirectory } from "../../runtime/backup/restored_directory.ts";
 import { Folder } from "../../runtime/storage/folder.ts";
 import { recoverLog } from "../../runtime/storage/log/recover_log.ts";
-import { readSyncMark } from "../../runtime/storage/log/sync_mark.ts";
+import { readSyncPoint } from "../../runtime/storage/log/sync_point.ts";
 import { LOCK } from "../../runtime/storage/open_folder.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { invalidSetting } from "./member_options.ts";
@@ -59,7 +59,7 @@ function isUnlocked(folder: Folder): boolean {
 
 /** A start that has failed, as on a busy port, leaves a log without entries. A damaged log counts as data. */
 function hasEntries(folder: Folder): boolean {
-  if ((readSyncMark(folder)?.metadata.position.last.index ?? 0) > 0) return true;
+  if ((readSyncPoint(folder)?.metadata.position.last.index ?? 0) > 0) return true;
   const recovered = recoverLog(folder);
   return E.isLeft(recovered) || (O.isSome(recovered.right) && recovered.right.value.log.last.index > 0);
 }

@@ -14,7 +14,7 @@ import { warnOfStorage } from "../storage/warnings.ts";
 import { readContents } from "./contents.ts";
 import { encodeLine, LINE_BREAK } from "./lines.ts";
 import type { Location } from "./location.ts";
-import { PathGuard } from "./path_guard.ts";
+import { PathCheck } from "./path_check.ts";
 import { WriteTrace } from "./write_trace.ts";
 
 /** Copying to the page cache blocks the event loop, so a long line is written in parts, with an fsync after each. */
@@ -75,7 +75,7 @@ class StorageFile {
   readonly #location: Location;
   readonly #unlock: () => void;
   readonly #warn: (message: string) => void;
-  readonly #guard: PathGuard;
+  readonly #pathCheck: PathCheck;
   readonly #trace: WriteTrace;
   #state: "idle" | keyof typeof REFUSALS = "idle";
   #file: DiskFile | null = null;
@@ -89,7 +89,7 @@ class StorageFile {
     this.#unlock = lock.release;
     this.#trace = new WriteTrace(lock.file);
     this.#warn = warn;
-    this.#guard = new PathGuard(location);
+    this.#pathCheck = new PathCheck(location);
   }
 
   create(): Promise<void> {
@@ -159,7 +159,7 @@ class StorageFile {
   async #append(line: Bytes): Promise<void> {
     const end = this.#end ?? (await this.#recover()).end;
     const file = this.#openFile();
-    this.#guard.checkSize(file, end);
+    this.#pathCheck.checkSize(file, end);
     try {
       await writeDurably(file, line, end);
     } catch (error) {
@@ -277,7 +277,7 @@ class StorageFile {
 
   /** There is nothing to compare until the file has been read or written. */
   async #checkPath(): Promise<void> {
-    if (this.#end !== null) await this.#guard.checkPath(this.#openFile(), this.#end);
+    if (this.#end !== null) await this.#pathCheck.checkPath(this.#openFile(), this.#end);
   }
 
   /** A call that outlasts `close` must not touch the files, because another process may have locked them since. */
@@ -293,7 +293,7 @@ class StorageFile {
   #openFile(): DiskFile {
     if (this.#file === null) {
       this.#file = this.#disk.open(this.#location.name);
-      this.#guard.opened();
+      this.#pathCheck.opened();
     }
     return this.#file;
   }

@@ -9,7 +9,7 @@ import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { implementing, NON_NEGATIVE } from "../../base/options/types.ts";
 import type { DirectoryAbilities } from "./abilities.ts";
 import { Folder } from "./folder.ts";
-import { readSyncMark } from "./log/sync_mark.ts";
+import { readSyncPoint } from "./log/sync_point.ts";
 import { LOCK, openFolder } from "./open_folder.ts";
 import { isBeingSetAside, planSetAside } from "./set_aside.ts";
 import type { Identity, Storage } from "./storage.ts";
@@ -75,10 +75,10 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
   return storage;
 }
 
-/** Reads the owner from the sync mark. None if it cannot be read, or belongs to a log that is being replaced. */
+/** Reads the owner from the sync point. None if it cannot be read, or belongs to a log that is being replaced. */
 function peekIdentity(folder: Folder): O.Option<Identity> {
   try {
-    return isBeingSetAside(folder) ? O.none : readSyncMark(folder)?.metadata.owner ?? O.none;
+    return isBeingSetAside(folder) ? O.none : readSyncPoint(folder)?.metadata.owner ?? O.none;
   } catch {
     return O.none;
   }

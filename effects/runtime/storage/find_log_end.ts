@@ -1,5 +1,5 @@
 // Finds the true end of a corrupt log, for `salvage_log.ts`. A *position* is a byte offset in the whole log, across its segments.
-// The *sync mark* is a file with the position and the metadata as of an earlier fsync.
+// The *sync point* is a file with the position and the metadata as of an earlier fsync.
 import * as O from "fp-ts/lib/Option.js";
 import { contentOf } from "../../base/disk/content_of.ts";
 import { Reader } from "../../wire/reader.ts";
@@ -15,7 +15,7 @@ import {
   type SegmentHeader,
   segmentName,
 } from "./log/segment.ts";
-import { readSyncMark, type SyncMark } from "./log/sync_mark.ts";
+import { readSyncPoint, type SyncPoint } from "./log/sync_point.ts";
 import type { SalvagedLog } from "./rebuild_plan.ts";
 
 /** A segment file, with the records in it whose checksums hold. */
@@ -34,20 +34,20 @@ function scanSegment(folder: Folder, sequence: number): ScannedSegment {
 }
 
 /**
- * Finds the log's true end. A power failure leaves the sync mark stale or invalid, so the records after it are applied
+ * Finds the log's true end. A power failure leaves the sync point stale or invalid, so the records after it are applied
  * to its metadata. Returns null if a corrupt one among them may hold the last entry or the last vote.
  */
 export function findEnd(
   folder: Folder,
   sequences: readonly number[],
 ): Pick<SalvagedLog, "metadata" | "position"> | null {
-  const mark = readSyncMark(folder);
+  const syncPoint = readSyncPoint(folder);
   const segments = sequences.map((sequence) => scanSegment(folder, sequence));
   const hasTruncatedFile = segments.some(({ bytes, header }) => bytes.length < (header?.size ?? 0));
-  if (mark === null && hasTruncatedFile) return null;
+  if (syncPoint === null && hasTruncatedFile) return null;
 
   const synced = segments.flatMap(({ records }) => records).reduce((max, record) => Math.max(max, record.synced), 0);
-  const end = new LogEnd(mark, synced);
+  const end = new LogEnd(syncPoint, synced);
   for (const segment of segments) {
     if (!end.advanceThrough(segment) || end.isAtCorruptLastRecord(segment)) return null;
   }
@@ -63,10 +63,10 @@ class LogEnd {
   /** The highest position that any record says was durable. */
   readonly #synced: number;
 
-  constructor(mark: SyncMark | null, synced: number) {
-    this.metadata = mark?.metadata ?? new LogMetadata();
-    this.position = mark?.position ?? 0;
-    this.#chain = mark?.chain ?? null;
+  constructor(syncPoint: SyncPoint | null, synced: number) {
+    this.metadata = syncPoint?.metadata ?? new LogMetadata();
+    this.position = syncPoint?.position ?? 0;
+    this.#chain = syncPoint?.chain ?? null;
     this.#synced = synced;
   }
 

@@ -9,7 +9,7 @@ import { ORIGIN } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import { hasSnapshots, type LoadedSnapshots, loadSnapshots } from "./load_snapshots.ts";
 import { repairFolder } from "./log/repair_folder.ts";
-import { SyncMarkWriter } from "./log/sync_mark.ts";
+import { SyncPointWriter } from "./log/sync_point.ts";
 import type { Folder } from "./folder.ts";
 import { damaged, storageError, StorageHealth } from "./health.ts";
 import { LogMetadata, type LogState } from "./log/log_metadata.ts";
@@ -207,7 +207,7 @@ function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageS
   const { state, closed, current, snapshots: { newest, complete }, unlock } = opened;
   const health = new StorageHealth();
   const segments = new Segments(folder, health, segmentBytes, { closed, current });
-  const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncMarkWriter(folder));
+  const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncPointWriter(folder));
   const snapshots = new StoredSnapshots({ folder, health, pause }, complete, O.isSome(newest) ? newest.value : ORIGIN);
   const trail = readTrail(folder, log.owner);
   const found = { ...foundIn(opened), ...trail !== undefined && { trail } };

@@ -12,7 +12,7 @@ import type { Folder } from "./folder.ts";
 import { damaged } from "./health.ts";
 import { segmentKind } from "./log/list_segments.ts";
 import { segmentName, sequenceOf } from "./log/segment.ts";
-import { readSyncMark, SYNC_MARK } from "./log/sync_mark.ts";
+import { readSyncPoint, SYNC_POINT } from "./log/sync_point.ts";
 import { FORMER_TERMS } from "./former_log.ts";
 import { isStraySnapshot, snapshotName } from "./snapshots/snapshot_format.ts";
 import { type OpenStorage, StorageFailure } from "./storage.ts";
@@ -36,13 +36,13 @@ export const REMOVED_SUFFIX = /\.removed-\d+$/;
 
 /**
  * The suffixes under which earlier removed members have left their data. A user's copy can have such a suffix too, so
- * the sync mark with that suffix must belong to the member that it names.
+ * the sync point with that suffix must belong to the member that it names.
  */
 export function removedSuffixes(folder: Folder): readonly string[] {
   return folder.list().flatMap((name) => {
     const suffix = REMOVED_SUFFIX.exec(name)?.[0];
-    if (suffix === undefined || name !== SYNC_MARK + suffix) return [];
-    const owner = readSyncMark(folder, name)?.metadata.owner ?? O.none;
+    if (suffix === undefined || name !== SYNC_POINT + suffix) return [];
+    const owner = readSyncPoint(folder, name)?.metadata.owner ?? O.none;
     return O.isSome(owner) && suffix === `.removed-${owner.value.id}` ? [suffix] : [];
   });
 }
@@ -54,7 +54,7 @@ export function removedSuffixes(folder: Folder): readonly string[] {
 function isPartOfLog(folder: Folder, name: string, suffix: string, ifUnknown: boolean): boolean {
   const snapshot = snapshotName(name);
   if (snapshot !== null && "at" in snapshot) return !isStraySnapshot(folder, name + suffix, snapshot.at, ifUnknown);
-  if (sequenceOf(name) === 0) return name === SYNC_MARK || name === FORMER_TERMS;
+  if (sequenceOf(name) === 0) return name === SYNC_POINT || name === FORMER_TERMS;
   const kind = segmentKind(folder, name + suffix);
   const previous = segmentName(sequenceOf(name) - 1) + suffix;
   const isPreallocated = kind === "blank" && folder.list().includes(previous) &&
@@ -62,14 +62,14 @@ function isPartOfLog(folder: Folder, name: string, suffix: string, ifUnknown: bo
   return kind === "own" || isPreallocated || (kind !== "copy" && ifUnknown);
 }
 
-/** A file goes before those that identify it: a preallocated segment before its predecessor, and the sync mark last. */
+/** A file goes before those that identify it: a preallocated segment before its predecessor, and the sync point last. */
 function removeFormerLog(folder: Folder, suffix: string): void {
   const names = folder.list().filter((name) => name.endsWith(suffix)).map((name) => name.slice(0, -suffix.length));
   for (const name of names.reverse()) {
-    if (name !== SYNC_MARK && isPartOfLog(folder, name, suffix, false)) folder.remove(name + suffix);
+    if (name !== SYNC_POINT && isPartOfLog(folder, name, suffix, false)) folder.remove(name + suffix);
   }
   folder.sync();
-  folder.remove(SYNC_MARK + suffix);
+  folder.remove(SYNC_POINT + suffix);
 }
 
 /** Commits the directory to `plan`. `lock` is the name of its lock file. */

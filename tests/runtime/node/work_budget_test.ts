@@ -23,7 +23,7 @@
 //   the next append.
 // - 4: `epoll_wait` for those messages. Needed for replication.
 // - 6: `pwrite64` and `fdatasync` of the log on each node. Needed for durability.
-// - 3: `pwrite64` of each node's sync mark. Needed for telling a corrupt last record from a torn write.
+// - 3: `pwrite64` of each node's sync point. Needed for telling a corrupt last record from a torn write.
 // - 18: six for each fsync, with which Deno runs it on a second thread. Needed for heartbeats and leadership transfer
 //   while a disk is slow.
 //

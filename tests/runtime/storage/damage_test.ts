@@ -8,7 +8,7 @@ import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { segmentHeader } from "../../../effects/runtime/storage/log/segment.ts";
 import { some } from "../../support/either.ts";
 import { foundModel, textOf } from "./model.ts";
-import { contentOf, FOLDER, loseSyncMark, make, open, put, refusal, segmentsOn } from "./opening.ts";
+import { contentOf, FOLDER, loseSyncPoint, make, open, put, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, entryOf, persistOf, snapshotOf } from "./persists.ts";
 import { times } from "../../support/times.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -32,7 +32,7 @@ async function populated({ closed }: { readonly closed: boolean }): Promise<{ di
   assertGreaterOrEqual(segmentsOn(disk).length, 4);
   const [prepared] = segmentsOn(disk).slice(-1);
   assert(contentOf(disk, prepared).every((byte) => byte === 0), `something is in ${prepared}`);
-  // Usually the operating system has written the sync mark back before a crash.
+  // Usually the operating system has written the sync point back before a crash.
   await disk.open(`${FOLDER}/synced`).sync();
   if (!closed) return { disk: disk.crash(seededRandom(1)), texts };
   await storage.close();
@@ -213,7 +213,7 @@ Deno.test("a record embedded in entry data is ignored by recovery", async () => 
     storage.write([persistOf({ entries: [entryOf(2, 1, new Uint8Array([...new Uint8Array(shift), ...copy]))] })]);
     await storage.sync();
     const torn = own.crash(seededRandom(0));
-    loseSyncMark(torn);
+    loseSyncPoint(torn);
     torn.open(`${FOLDER}/log-0000000001.seg`).write(new Uint8Array(8), endOfData(torn) - 8);
     assertGreaterOrEqual(endOfData(torn), begin + 512);
     const again = await open(torn);

@@ -186,7 +186,7 @@ Deno.test("a sync writes one record for everything since the last one, and nothi
   assertEquals(segmentOperations(done), ["write", "sync"]);
   storage.write([persistOf({})]);
   await storage.sync();
-  assertEquals(done.length, 5, "only the first sync creates and writes the sync mark");
+  assertEquals(done.length, 5, "only the first sync creates and writes the sync point");
   await storage.close();
 });
 

@@ -84,7 +84,7 @@ Deno.test("a disk that fills up during preallocation can be reopened while still
   await storage.close();
 });
 
-Deno.test("the log continues if there is no space to overwrite its sync mark", async () => {
+Deno.test("the log continues if there is no space to overwrite its sync point", async () => {
   let refusals = 0;
   const disk = memoryDisk({
     onOperation({ path, type }) {

@@ -102,7 +102,7 @@ export async function foreignFile(snapshot: Snapshot, ...chunks: readonly string
   return bytes;
 }
 
-/** Empties the sync mark, as a power failure can. */
-export function loseSyncMark(disk: Disk): void {
+/** Empties the sync point, as a power failure can. */
+export function loseSyncPoint(disk: Disk): void {
   put(disk, "synced", new Uint8Array(0));
 }

@@ -15,7 +15,7 @@ import { describe, it } from "../../support/bdd.ts";
 const SMALL = { segmentBytes: 1024 };
 const LAST = { index: 20, term: 10 };
 
-/** Writes ten records of two entries each, one per term, and kills the process. Returns the sync mark after each. */
+/** Writes ten records of two entries each, one per term, and kills the process. Returns the sync point after each. */
 async function killed(snapshotAt?: number, cluster = "c"): Promise<{ disk: MemoryDisk; marks: Uint8Array[] }> {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
@@ -68,7 +68,7 @@ function assertMissing({ former, log }: Found, expected: readonly number[]): voi
 
 describe("rebuilding a corrupt data directory", () => {
   for (const age of [0, 1, 5, Infinity]) {
-    it(`never forgets an entry or a vote, with a sync mark that is ${age} records old`, LANDING, async () => {
+    it(`never forgets an entry or a vote, with a sync point that is ${age} records old`, LANDING, async () => {
       const { disk, marks } = await killed();
       let repairs = 0;
       for (const name of segmentsOn(disk)) {
@@ -86,7 +86,7 @@ describe("rebuilding a corrupt data directory", () => {
     });
   }
 
-  it("finds the log's end without a sync mark, from the records after the corrupt one", async () => {
+  it("finds the log's end without a sync point, from the records after the corrupt one", async () => {
     const { disk } = await killed();
     put(disk, "synced", new Uint8Array());
     flip(disk, "entry5");

@@ -1,5 +1,5 @@
 // Everything about a log except its entries: its owner, hard state, peers and bounds. A copy starts every segment, so
-// that earlier segments can be deleted. Another is in the sync mark, so that a repair knows what a corrupt log has
+// that earlier segments can be deleted. Another is in the sync point, so that a repair knows what a corrupt log has
 // lost.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

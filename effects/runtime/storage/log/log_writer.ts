@@ -17,25 +17,25 @@ import { beginRecord, isEmpty } from "./record.ts";
 import type { LogAtRotation, Segments } from "./segments.ts";
 import type { Identity, Incarnation } from "../storage.ts";
 import type { LogMetadata } from "./log_metadata.ts";
-import type { SyncMarkWriter } from "./sync_mark.ts";
+import type { SyncPointWriter } from "./sync_point.ts";
 
 export class LogWriter implements LogAtRotation {
   readonly #segments: Segments;
   readonly #recordBytes: number;
   readonly #writer = new Writer(1 << 16);
   readonly #metadata: LogMetadata;
-  readonly #mark: SyncMarkWriter;
+  readonly #syncPoint: SyncPointWriter;
   /** The previous entry in the buffered record. Entries are delta-encoded against it. */
   #before: EntryId = ORIGIN;
   /** Whether the hard state has changed since the last record. */
   #hardStateChanged = false;
 
   /** Resumes from the durable `metadata`. A record that reaches `recordBytes` is written without waiting for a sync. */
-  constructor(segments: Segments, recordBytes: number, metadata: LogMetadata, mark: SyncMarkWriter) {
+  constructor(segments: Segments, recordBytes: number, metadata: LogMetadata, syncPoint: SyncPointWriter) {
     this.#segments = segments;
     this.#recordBytes = recordBytes;
     this.#metadata = metadata;
-    this.#mark = mark;
+    this.#syncPoint = syncPoint;
     beginRecord(this.#writer);
   }
 
@@ -106,7 +106,7 @@ export class LogWriter implements LogAtRotation {
   /** Writes the buffered record. The following `sync` covers everything up to this call. */
   beginSync(): void {
     this.#flush();
-    this.#prepareMark();
+    this.#prepareSyncPoint();
     this.#segments.rotate(this.#writer, this);
     beginRecord(this.#writer);
   }
@@ -115,7 +115,7 @@ export class LogWriter implements LogAtRotation {
   async sync(): Promise<void> {
     const { index } = this.#metadata.position.compacted;
     await this.#segments.sync();
-    this.#mark.write();
+    this.#syncPoint.write();
     this.#segments.removeOne(index);
   }
 
@@ -124,16 +124,16 @@ export class LogWriter implements LogAtRotation {
     const segments = this.#segments;
     this.#flush();
     while (segments.synced < segments.position) await segments.sync();
-    this.#prepareMark();
-    this.#mark.write();
+    this.#prepareSyncPoint();
+    this.#syncPoint.write();
     segments.seal(this.#writer);
     await segments.sync();
-    await this.#mark.sync();
+    await this.#syncPoint.sync();
   }
 
   async close(): Promise<void> {
     await this.#segments.close();
-    this.#mark.close();
+    this.#syncPoint.close();
   }
 
   /** Writes the log's metadata, with which every segment starts. */
@@ -141,9 +141,9 @@ export class LogWriter implements LogAtRotation {
     this.#metadata.write(writer);
   }
 
-  #prepareMark(): void {
+  #prepareSyncPoint(): void {
     const { position, chain } = this.#segments;
-    this.#mark.prepare({ position, chain, metadata: this.#metadata });
+    this.#syncPoint.prepare({ position, chain, metadata: this.#metadata });
   }
 
   #install(at: EntryId): void {

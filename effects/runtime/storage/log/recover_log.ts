@@ -15,7 +15,7 @@ import { fingerprint } from "./record_parts.ts";
 import { findSegments, segmentKind, type SegmentList } from "./list_segments.ts";
 import type { Replay } from "./replay_records.ts";
 import { endOfData, hasSegmentFooter, intactRecords, segmentName } from "./segment.ts";
-import { readSyncMark } from "./sync_mark.ts";
+import { readSyncPoint } from "./sync_point.ts";
 import { type ReadLog, readSegments, type RecoveredSegment, type StraySegment } from "./read_segments.ts";
 
 const CORRUPT = "synced data is corrupt";
@@ -74,9 +74,9 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
   }));
 }
 
-/** Finds the segments of the log whose owner the sync mark names. */
+/** Finds the segments of the log whose owner the sync point names. */
 export function listSegments(folder: Folder): SegmentList {
-  return findSegments(folder, fingerprint(readSyncMark(folder)?.metadata.owner ?? O.none));
+  return findSegments(folder, fingerprint(readSyncPoint(folder)?.metadata.owner ?? O.none));
 }
 
 /** Whether a segment's valid records are followed by one that cannot be explained as a torn write. */
@@ -95,7 +95,7 @@ function findCorruption(folder: Folder, { segments, beyond }: ReadLog): StorageE
     ? []
     : intactRecords(current.bytes, current.end, { start: current.start, min: 0 });
   const later = [...inLaterFiles, ...inCurrentFile];
-  const wasSynced = (readSyncMark(folder)?.position ?? 0) > position || later.some(({ synced }) => synced > position);
+  const wasSynced = (readSyncPoint(folder)?.position ?? 0) > position || later.some(({ synced }) => synced > position);
   if (!wasSynced && (current === undefined || !endsInCorruptRecord(current))) return null;
 
   if (current === undefined) {

@@ -52,7 +52,7 @@ export interface EntryRecord extends ByteLocation {
 }
 
 /**
- * The records whose loss leaves no doubt about the log, even without a sync mark: the entries around them have their
+ * The records whose loss leaves no doubt about the log, even without a sync point: the entries around them have their
  * term, and later records hold a vote and show that they were synced.
  */
 export function entryRecords(disk: MemoryDisk): readonly EntryRecord[] {
@@ -83,7 +83,7 @@ function recordsIn(disk: MemoryDisk, path: string) {
   });
 }
 
-/** Crashes a host at a moment when the operating system has just written its sync mark to disk. */
+/** Crashes a host at a moment when the operating system has just written its sync point to disk. */
 export async function crashKeepingMark<A>(host: { readonly disk: MemoryDisk; holdDown(): A }): Promise<A> {
   const path = `${DATA_DIR}/synced`;
   const mark = host.disk.list(DATA_DIR).includes("synced") ? contentOf(host.disk.open(path)) : null;

@@ -8,7 +8,7 @@ import type { Location, Place } from "./location.ts";
 /** Two files of the same size count as equal if they end with the same bytes. */
 const COMPARED_BYTES = 2 ** 16;
 
-export class PathGuard {
+export class PathCheck {
   readonly #location: Location;
   #id: string | null = null;
 
