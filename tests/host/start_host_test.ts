@@ -65,7 +65,7 @@ Deno.test("startHost, rule 2: a vote, and its repetition, leave only after the w
       term: 1,
       granted: true,
       storageIds,
-      keepsFields: false,
+      keepsFields: true,
     }),
   );
 });

@@ -14,7 +14,6 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { type HostFields, ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
-import type { ArrayFields } from "./array_fields.ts";
 import { CatchUp } from "./catch_up.ts";
 import type { Copies } from "./copies.ts";
 import { Founders } from "./founders.ts";
@@ -50,7 +49,6 @@ export class Driver {
   applied: Machine;
   /** Whether a command or a snapshot has been applied since the program was last notified. */
   hasNewState: boolean;
-  readonly arrayFields: ArrayFields;
   readonly copies: Copies;
   /** Null without a machine, or with `strictReplay: false`. */
   readonly guard: HostGuard | null;
@@ -79,14 +77,12 @@ export class Driver {
   constructor(node: Node, { copies, identities, network, replica, settings, stored, warn }: DriverParts) {
     this.node = node;
     this.copies = copies;
-    const { arrayFields } = identities;
-    this.arrayFields = arrayFields;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
     this.#identities = identities;
     this.#wasMember = settings.voters.includes(node.id) || isMember(node);
-    this.snapshots = new Snapshots({ arrayFields, every: O.fromNullable(settings.snapshotEvery), replica, warn });
+    this.snapshots = new Snapshots({ every: O.fromNullable(settings.snapshotEvery), replica, warn });
     this.#founders = new Founders(warn);
     this.#catchUp = new CatchUp(network.parts);
     this.stalls = new Stalls(settings, network, warn);
@@ -140,7 +136,6 @@ export class Driver {
     this.#catchUp.received(message);
     this.stalls.heardFrom(this.node, message.from);
     this.#pace = paceMessage(this.#pace, this.node, message);
-    this.arrayFields.heard(message.from, identity.keepsFields);
     // While a cluster is being founded, a vote is held back until all founders have answered.
     const [outbox = []] = this.#founders.admit(this.node, message).map((admitted) => this.give(admitted));
     this.#identities.learn(this.node, message, identity);
@@ -278,7 +273,7 @@ export class Driver {
    */
   #beginExactlyIfNew(): void {
     const { log } = this.node;
-    if (!this.replica.hasOldInitial || !this.arrayFields.areKept) return;
+    if (!this.replica.hasOldInitial) return;
     if (log.slice(log.first, log.lastIndex).some(({ data }) => data.length > 0)) return;
     this.#reports.push({ type: "Propose", ticket: OWN_TICKET, entries: [proposal(EXACT_INITIAL)] });
   }

@@ -15,7 +15,6 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { formatIds, MAX_ITEM_LENGTH, newStorageId, parseIds } from "../storage/id_list.ts";
 import type { HostFields } from "../storage/storage.ts";
-import { ArrayFields } from "./array_fields.ts";
 import type { Warn } from "./settings.ts";
 import type { WholeMessage } from "./shell_messages.ts";
 
@@ -25,24 +24,21 @@ export interface Identity {
   readonly storageIds: string;
   /** See `KnownStorages`. */
   readonly isRenewed?: boolean;
-  /** See array_fields.ts. */
-  readonly keepsFields?: boolean;
 }
 
 const MAX_LIST_LENGTH = MAX_LISTED_IDS * MAX_ITEM_LENGTH;
 
 /** An upper bound for the JSON of an `Identity`. */
 export const MAX_IDENTITY_BYTES: number = MAX_LIST_LENGTH +
-  JSON.stringify({ storageIds: "", isRenewed: true, keepsValues: true, keepsFields: false }).length;
+  JSON.stringify({ storageIds: "", isRenewed: true, keepsFields: true }).length;
 
 const OTHER_CLUSTER = "Otherwise another cluster sends to this node's address, so correct the addresses there.";
 
-export function identityIn({ isRenewed, keepsFields, storageIds }: Readonly<Record<string, unknown>>): Identity {
+export function identityIn({ isRenewed, storageIds }: Readonly<Record<string, unknown>>): Identity {
   const isList = typeof storageIds === "string" && storageIds.length <= MAX_LIST_LENGTH;
   return {
     storageIds: isList ? storageIds : "",
     isRenewed: isRenewed === true,
-    keepsFields: typeof keepsFields === "boolean" ? keepsFields : undefined,
   };
 }
 
@@ -51,15 +47,13 @@ export class Identities {
   text: string;
   /** Whether the id of the node's own storage is durable. No message leaves before that. */
   isOwnStored: boolean;
-  readonly arrayFields: ArrayFields;
   readonly #warn: Warn;
   /** The members whose storage this host has warned of. */
   readonly #reported = new Set<NodeId>();
   #known: KnownStorages;
 
-  constructor(node: Node, { keepsFields, storageIds }: HostFields, warn: Warn) {
+  constructor(node: Node, { storageIds }: HostFields, warn: Warn) {
     const stored = parseIds(storageIds);
-    this.arrayFields = new ArrayFields(keepsFields === true);
     this.#known = atStart(node, stored, newStorageId());
     this.#warn = warn;
     this.text = formatIds(this.#known.ids);
@@ -71,10 +65,7 @@ export class Identities {
     const { ids, isRenewed } = this.#known;
     json.storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, message.to)) : this.text;
     if (isRenewed) json.isRenewed = true;
-    // Without this field from its leader, a host of 0.16.0 would write only plain JSON.
-    if (node.role === "leader" && !this.arrayFields.areKept) json.keepsValues = true;
-    const keepsFields = this.arrayFields.fieldFor(message);
-    if (keepsFields !== undefined) json.keepsFields = keepsFields;
+    if (announcesFields(message)) json.keepsFields = true;
   }
 
   /** Whether `node` may handle a message from the node `from`. Warns once for each storage that differs. */
@@ -95,7 +86,6 @@ export class Identities {
 
   stepped(before: Node, after: Node): void {
     this.#update(afterStep(this.#known.ids, before, after));
-    this.arrayFields.review(after);
   }
 
   #update(ids: StorageIds): void {
@@ -103,6 +93,12 @@ export class Identities {
     this.#known = { ...this.#known, ids };
     this.text = formatIds(ids);
   }
+}
+
+/** A host of 0.17.0 refuses arrays with named fields until such a message has `keepsFields`. The others stay short. */
+function announcesFields(message: WholeMessage): boolean {
+  if (message.type === "Append") return message.prev.index === 0;
+  return message.type.startsWith("Heartbeat") || message.type.startsWith("RequestVote");
 }
 
 /** The storage of node `id` is not the one that the other end knows. */

@@ -8,7 +8,6 @@ import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../../core/arguments/format_value.ts";
 import { reasonOf } from "../../base/reason.ts";
-import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../machine/values/format.ts";
 import type { HostFailure, HostLeader } from "./api.ts";
 import type { Driver } from "./driver.ts";
 import { failure, FAILURES, invalid, type Outcome } from "./failures.ts";
@@ -29,7 +28,6 @@ export function* waitForLeader(driver: Driver): Procedure<HostLeader> {
 export function* propose(driver: Driver, batch: Batch): Procedure<void> {
   // The entries could not be stored any earlier, and meanwhile the batch grows.
   while (isLeader(driver) && driver.writes.isWriting) yield "write finished";
-  if (isLeader(driver)) refuseUnreadable(driver, batch);
   if (batch.requests.size === 0) return E.right(undefined);
   const requests = [...batch.requests];
   batch.phase = "submitted";
@@ -43,12 +41,6 @@ export function* propose(driver: Driver, batch: Batch): Procedure<void> {
     request.finish(outcomeOf(driver, entry));
   }
   return E.right(undefined);
-}
-
-/** Call just before the batch is appended or forwarded, because a new host learns only with its leader who the members are. */
-export function refuseUnreadable({ arrayFields }: Driver, batch: Batch): void {
-  if (arrayFields.areKept) return;
-  for (const request of batch.requests) if (hasArrayFields(request.data)) request.finish(invalid(FIELDS_NEED_UPGRADE));
 }
 
 export function* read(driver: Driver, batch: Batch): Procedure<unknown> {

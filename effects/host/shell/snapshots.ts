@@ -9,8 +9,6 @@ import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { reasonOf } from "../../base/reason.ts";
 import type { Replica } from "../../machine/replica.ts";
-import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../machine/values/format.ts";
-import type { ArrayFields } from "./array_fields.ts";
 import type { Warn } from "./settings.ts";
 
 /** A snapshot becomes one string of JSON, of at most 512 MiB. Base64 makes it a third longer, and escaped quotes about as much. */
@@ -22,7 +20,6 @@ const MAX_RETRY_TICKS = 3_200;
 
 interface SnapshotParts {
   readonly replica: Replica;
-  readonly arrayFields: Pick<ArrayFields, "areKept">;
   /** The option `snapshotEvery`. */
   readonly every: O.Option<number>;
   readonly warn: Warn;
@@ -70,11 +67,10 @@ export class Snapshots {
     this.#failure = null;
   }
 
-  /** Throws if the state cannot be stored, or not be read by every member. */
+  /** Throws if the state cannot be stored. */
   save(): Bytes {
-    const { arrayFields, replica } = this.#parts;
+    const { replica } = this.#parts;
     const data = replica.save();
-    if (!arrayFields.areKept && hasArrayFields(data)) throw new TypeError(FIELDS_NEED_UPGRADE);
     if (data.length <= MAX_SNAPSHOT_BYTES) return data;
     throw new RangeError(
       `A snapshot must have at most ${MAX_SNAPSHOT_BYTES} bytes, got ${data.length}. Use startNode for so large a state.`,

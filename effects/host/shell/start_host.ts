@@ -6,8 +6,7 @@
 // - network.ts encodes and decodes messages, and parts.ts carries the large ones.
 // - identities.ts recognizes the peers by their storages, and stalls.ts warns if messages have no effect.
 // - founders.ts lets a new cluster elect a leader only with all its first voters.
-// - effects/machine runs the user's state machine, and copies.ts copies its values for callers. array_fields.ts keeps from a
-//   host of 0.16.0 what it cannot read.
+// - effects/machine runs the user's state machine, and copies.ts copies its values for callers.
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
 //   until it ends or its deadline does (deadlines.ts).

@@ -5,7 +5,6 @@ import { O } from "../../../core/fp_ts.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import { encodeWrite, type HostFields, type HostStorage, ownerWithRelease } from "../storage/storage.ts";
-import type { ArrayFields } from "./array_fields.ts";
 import type { Identities } from "./identities.ts";
 
 const MAX_WAITING_BYTES = 64 * 2 ** 20;
@@ -21,9 +20,7 @@ const HARD_STATE_ONLY: Persist = {
   then: [],
 };
 
-type StoredIdentities = Pick<Identities, "text" | "isOwnStored"> & {
-  readonly arrayFields: Pick<ArrayFields, "areKept">;
-};
+type StoredIdentities = Pick<Identities, "text" | "isOwnStored">;
 
 /** The write had only the commit index and the host's own fields, so nothing that the host has promised is lost. */
 export class OptionalWriteFailed extends Error {}
@@ -88,10 +85,10 @@ export class WriteQueue {
 
   /** A new commit index or field of the host normally waits for the next write. This requests one, so that an idle node stores it. */
   storeChanges(): void {
-    const { keepsFields, marks, storageIds } = this.#fields;
+    const { marks, storageIds } = this.#fields;
     const stored = this.#storedFields;
     const isStored = this.#stored.commit === this.#hardState.commit && storageIds === stored.storageIds &&
-      keepsFields === stored.keepsFields && marks === stored.marks;
+      marks === stored.marks;
     if (!isStored) this.add(HARD_STATE_ONLY);
   }
 
@@ -132,12 +129,10 @@ export class WriteQueue {
   }
 
   get #fields(): HostFields {
-    const { arrayFields, text: storageIds } = this.#identities;
     return {
-      owner: arrayFields.areKept ? ownerWithRelease(this.#owner) : this.#owner,
-      storageIds,
-      keepsValues: true,
-      keepsFields: arrayFields.areKept,
+      owner: ownerWithRelease(this.#owner),
+      storageIds: this.#identities.text,
+      keepsFields: true,
       marks: this.#marks(),
     };
   }

@@ -22,9 +22,9 @@ export interface HostWrite {
      * has lost its storage, and a node of another cluster. A host always sets this field.
      */
     readonly storageIds?: string;
-    /** Always true. A host of 0.16.0 that returns to this storage would otherwise write only plain JSON. */
+    /** Only releases up to 0.17.0 write it. */
     readonly keepsValues?: boolean;
-    /** True once all members have run 0.17.0 or later, so that the default codec may write the named fields of arrays. */
+    /** Always true. A host of 0.17.0 that returns to this storage may then write the named fields of arrays at once. */
     readonly keepsFields?: boolean;
     /** The latest hashes of the state. If `read` returns them, a start that computes another state is refused. */
     readonly marks?: string;
@@ -91,8 +91,8 @@ export function ownerOf(id: NodeId, voters: readonly NodeId[]): string {
 }
 
 /**
- * The `owner` of a storage whose entries or snapshot 0.16.0 may misread. That release compares the whole text before it writes
- * anything, so it refuses such a storage, and its error quotes the reason.
+ * The `owner` as it is stored. Releases before 0.17.0 could misread the storage. They compare the whole text before they write
+ * anything, so they refuse it, and their error quotes the reason.
  */
 export function ownerWithRelease(owner: string): string {
   return `${owner}, needs 0.17.0`;
@@ -104,8 +104,9 @@ export function checkOwner(owner: string, stored: unknown): void {
   const found = hardState.owner ?? owner;
   // In term 0, the node has stored only the id of its storage, so a mistyped option can still be corrected.
   if (found === owner || found === ownerWithRelease(owner) || hardState.term === 0) return;
+  const writer = String(found).replace(ownerWithRelease(""), "");
   throw new Error(
-    `The storage was written with ${JSON.stringify(found)}, but the options have "${owner}". ` +
+    `The storage was written with ${JSON.stringify(writer)}, but the options have "${owner}". ` +
       "Pass the same id and first voters at every start, and change the members with changeMembers.",
   );
 }

@@ -20,7 +20,7 @@ import { randomName, systemRandom } from "../../../base/random/random.ts";
 import type { Driver } from "../driver.ts";
 import { FAILURES } from "../failures.ts";
 import type { Network } from "../network.ts";
-import { answerReads, append, read, refuseUnreadable } from "../procedures.ts";
+import { answerReads, append, read } from "../procedures.ts";
 import type { Requests } from "../requests.ts";
 import { type Batch, finishAll, type Procedure, type Request } from "../batch.ts";
 import type { Settings } from "../settings.ts";
@@ -137,7 +137,6 @@ export class ForwardingSender {
   #propose(batch: Batch): boolean {
     const { view } = this.#driver;
     if (!mayPropose(this.#state, view, batch.ticket)) return false;
-    refuseUnreadable(this.#driver, batch);
     const isForwarded = typeof routeOf(view, this.#state) === "number"; // the route is then the leader's id
     if (isForwarded) this.#shedder.prepare(batch);
     if (batch.requests.size === 0) return true;
