@@ -25,7 +25,7 @@ export interface ProbeRequest {
   readonly claimedId?: NodeId;
   /** The `appVersion` that the node will start with, in a request to join. */
   readonly appVersion?: number;
-  /** The highest cluster version that the node supports, in a request to join. Releases up to 0.4.0 omit it. */
+  /** The highest cluster version that the node supports, in a request to join. */
   readonly version?: number;
   /** The `expect` of a node that joins as an ephemeral member. */
   readonly ephemeralExpect?: number;

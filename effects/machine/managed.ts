@@ -140,8 +140,6 @@ export interface MigratedView {
  * @internal
  */
 export interface ManagingNode {
-  /** Whether every member can read the named fields of an array, as of the applied index. */
-  keepsArrayFields(): boolean;
   /** Whether every member hashes only the stored values of a SQLite database, as of the applied index. */
   hashesStoredValues(): boolean;
   /** Whether every member knows the editions of the rules for SQL, as of the applied index. */

@@ -5,7 +5,6 @@ import type { ManagingNode } from "../managed.ts";
 import type { MachineReplica } from "../replica.ts";
 import { ValueDecoder } from "../values/decode.ts";
 import { encodeInSteps } from "../values/encode.ts";
-import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../values/format.ts";
 import { StateReader } from "./state_reader.ts";
 
 export class SlicedSnapshots {
@@ -21,9 +20,7 @@ export class SlicedSnapshots {
   /** The state is encoded before the first chunk leaves, so a slow reader cannot keep the node from applying. */
   async *take(node: ManagingNode | null): AsyncGenerator<Bytes, void> {
     if (node === null) return yield this.#replica.save();
-    const keepsArrayFields = node.keepsArrayFields();
     const chunks = (await this.#encode(node)).toReversed();
-    if (!keepsArrayFields && hasArrayFields(chunks[chunks.length - 1])) throw new TypeError(FIELDS_NEED_UPGRADE);
     const slice = node.newSlice();
     for (let chunk = chunks.pop(); chunk !== undefined; chunk = chunks.pop()) {
       yield chunk;

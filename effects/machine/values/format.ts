@@ -18,11 +18,6 @@ export const HEADER = "RFV1\n";
 /** Replaces `HEADER` if an array in the value has a named field, which 0.16.0 cannot read. */
 export const HEADER_WITH_FIELDS = "RFV2\n";
 
-/** Ends the refusal of such a value. */
-export const FIELDS_NEED_UPGRADE =
-  "An array has a named field, as the result of RegExp.exec has, which can be stored only " +
-  "once every member is known to run 0.17.0 or later. Finish the upgrade, or pass only the items, as in [...match].";
-
 /** The first item of every tagged array. A user's array that begins with this string is tagged too. */
 export const TAG = "\0";
 

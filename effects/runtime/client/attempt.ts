@@ -12,7 +12,6 @@ import { readAtMost } from "../../base/input/read_at_most.ts";
 import type { WhyRejected } from "../node/contract/raft_node.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
-import { FIRST_SENT_PARAMETER } from "./first_attempt.ts";
 import { ACCEPTS_HEADER, readHints, type RoutingHints } from "./routing_hints.ts";
 
 /** The reason a request was rejected. */
@@ -75,8 +74,8 @@ export interface Failure {
   readonly retry: "never" | "elsewhere" | "later";
   /** Whether the request may have failed only because it was a batch or used a session. */
   readonly refusesFeature?: boolean;
-  /** Set if the node has refused the time of the first attempt: its own time, or `unsupported` if it takes no times. */
-  readonly nodeTime?: number | "unsupported";
+  /** The node's own time, if it has refused the time of the first attempt. */
+  readonly nodeTime?: number;
 }
 
 export interface Attempt {
@@ -201,11 +200,6 @@ async function readResponse(
   if (response.ok) return { result: E.right(body.value), headers };
 
   const failure = failureOf(url, response.status, body.value);
-  // A node of 0.16.0 refuses the unknown parameter. One that gets batches or sessions has announced what it accepts.
-  const mayLackTimes = response.status === 400 && !headers.get(ACCEPTS_HEADER)?.includes("times");
-  if (FIRST_SENT_PARAMETER in parameters && mayLackTimes && !("batch" in parameters || "session" in parameters)) {
-    return { result: E.left({ ...failure, nodeTime: "unsupported" }), headers };
-  }
   const isUnsupported = "batch" in parameters || ("session" in parameters && !headers.has(ACCEPTS_HEADER));
   const refusesFeature = isUnsupported && failure.executed === "no" && FEATURE_REFUSALS.has(response.status);
   return { result: E.left({ ...failure, refusesFeature }), headers };

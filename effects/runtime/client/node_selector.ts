@@ -12,7 +12,7 @@ const AVOID_FAILED_LEADER_MS = 30_000;
 const MIN_SILENCE_MS = 250;
 
 /** After a refusal, a node gets only plain requests for this long. A proxy may refuse what the node announces. */
-export const AVOID_FEATURES_MS = 60_000;
+const AVOID_FEATURES_MS = 60_000;
 
 const MAX_DISCOVERED_URLS = 64;
 

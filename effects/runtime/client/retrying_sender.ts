@@ -10,7 +10,7 @@ import { type Clock, dateOf, wait } from "../../base/clock/clock.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Attempt, attempt, type ClientError, type Fetch, type NodeRequest } from "./attempt.ts";
 import { FIRST_SENT_PARAMETER, RETRY_WINDOW_MS } from "./first_attempt.ts";
-import { AVOID_FEATURES_MS, NodeSelector, type NodeUrls } from "./node_selector.ts";
+import { NodeSelector, type NodeUrls } from "./node_selector.ts";
 import { ACCEPTS_HEADER, type Feature, readHints, SESSION_HEADER } from "./routing_hints.ts";
 import { type AttemptHistory, errorOf, isDefinitelyRejected, NO_ATTEMPTS, recordFailure } from "./attempt_history.ts";
 
@@ -53,8 +53,6 @@ export class RetryingSender {
   readonly #closing = new AbortController();
   /** Converts the monotonic time to the nodes' time. A node that disagrees corrects it. */
   #dateOffset: number;
-  /** By URL, when a node last refused to take the time of the first attempt. */
-  readonly #lacksTimesAt = new Map<string, number>();
 
   constructor(urls: NodeUrls, parts: SenderParts) {
     this.#parts = parts;
@@ -80,7 +78,7 @@ export class RetryingSender {
       const url = this.#selector.current;
       if ("batch" in request.parameters && !this.accepts("batches")) return { ...failed(history), isRefused: true };
       const firstSentAt = Math.min(history.uncertainSince, now);
-      const timed = timeRefusals < MAX_TIME_REFUSALS ? this.#withTime(request, url, firstSentAt) : request;
+      const timed = timeRefusals < MAX_TIME_REFUSALS ? this.#withTime(request, firstSentAt) : request;
       const { headers, result } = await this.#attempt(url, timed, leftMs, stop);
       if (E.isRight(result)) {
         return { result: E.right({ body: result.right, url, session: headers?.get(SESSION_HEADER) ?? "" }), history };
@@ -89,7 +87,7 @@ export class RetryingSender {
       const { nodeTime, refusesFeature, retry } = result.left;
       if (nodeTime !== undefined && timed !== request) {
         timeRefusals++;
-        this.#onTimeRefused(url, nodeTime);
+        this.#dateOffset = nodeTime - this.#parts.clock.now();
         continue;
       }
       if (refusesFeature) {
@@ -123,19 +121,11 @@ export class RetryingSender {
     this.#closing.abort();
   }
 
-  /** Adds the time of the first attempt to a command, unless the node at `url` is known not to take it. */
-  #withTime(request: NodeRequest, url: string, firstSentAt: number): NodeRequest {
-    const lacksTimes = this.#parts.clock.now() - (this.#lacksTimesAt.get(url) ?? -Infinity) <= AVOID_FEATURES_MS;
-    if (request.path !== "propose" || lacksTimes || this.#selector.lacks("times")) return request;
+  /** Adds the time of the first attempt to a command, unless the node is known not to take it. */
+  #withTime(request: NodeRequest, firstSentAt: number): NodeRequest {
+    if (request.path !== "propose" || this.#selector.lacks("times")) return request;
     const date = String(Math.floor(firstSentAt + this.#dateOffset));
     return { ...request, parameters: { ...request.parameters, [FIRST_SENT_PARAMETER]: date } };
-  }
-
-  /** A node has refused the time in a command. It either does not support times, or has reported its own time. */
-  #onTimeRefused(url: string, nodeTime: number | "unsupported"): void {
-    const now = this.#parts.clock.now();
-    if (nodeTime === "unsupported") this.#lacksTimesAt.set(url, now);
-    else this.#dateOffset = nodeTime - now;
   }
 
   /** Sends the request once, and learns from the response which node to ask next. */

@@ -173,7 +173,6 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     const { managed } = abilities.machine;
     this.managed = managed;
     managed?.attach({
-      keepsArrayFields: () => supports(system.cluster.version, "arrayFields"),
       hashesStoredValues: () => supports(system.cluster.version, "storedDigests"),
       hasSqlEditions: () => supports(system.cluster.version, "sqlRules"),
       presentTime: () => this.time.best(),

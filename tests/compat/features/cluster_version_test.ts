@@ -58,8 +58,8 @@ landingTest("a peer below the minimum, or without a profile, is refused with the
     assertEquals(left(await cluster.run(node.propose(1))).type, "Rejected");
     right(await cluster.run(leader.propose(1)));
     const { value } = await cluster.run(events.next());
-    assertStringIncludes(value.message, `Node ${OLD} runs a release before 0.16.0, with cluster version ${version}`);
-    assertStringIncludes(value.message, "Upgrade every node to 0.16.0 first");
+    assertStringIncludes(value.message, `Node ${OLD} runs a release before 0.17.0, with cluster version ${version}`);
+    assertStringIncludes(value.message, "Upgrade every node to 0.17.0 first");
     await events.return?.();
   }
 });

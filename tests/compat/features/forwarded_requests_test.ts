@@ -1,4 +1,4 @@
-// A follower retries administrative requests with a leader of this release, and with one of 0.16.0.
+// A follower retries administrative requests with a leader of this release, and with one of 0.17.0.
 import { assertEquals } from "@std/assert";
 import { isConfChange } from "../../../core/entry.ts";
 import type { CounterNode } from "../../runtime/node/cluster.ts";
@@ -111,7 +111,7 @@ async function runScenarios(t: Deno.TestContext, release: Release): Promise<void
 
 landingTest("a follower retries with a leader of this release", (t) => runScenarios(t, CURRENT));
 
-releaseTest("a follower retries with a leader of 0.16.0", async (t) => {
-  const { clusterVersion, commit } = RELEASES["0.16.0"];
+releaseTest("a follower retries with a leader of 0.17.0", async (t) => {
+  const { clusterVersion, commit } = RELEASES["0.17.0"];
   await runScenarios(t, await loadRelease(commit, clusterVersion, tempDirectory()));
 });

@@ -71,7 +71,7 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Asserts that every member runs, has understood everything, and has applied the same entries. */
-  async assertHealthy(): Promise<void> {
+  async assertHealthy(version: number = this.old.version): Promise<void> {
     const statuses = () => IDS.map((id) => this.#member(id).node.status());
     const hasSettled = (): boolean =>
       statuses().some(({ role }) => role === "leader") &&
@@ -82,7 +82,7 @@ export class MixedCluster implements AsyncDisposable {
     for (const id of IDS) assertEquals(await Promise.race([this.#member(id).node.stopped, "runs"]), "runs");
     assert(isSettled, `the members disagree: ${Deno.inspect(statuses())}`);
     if (this.old.isDisguised || this.old === CURRENT) return;
-    assertEquals(statuses().map(({ clusterVersion }) => clusterVersion), IDS.map(() => this.old.version));
+    assertEquals(statuses().map(({ clusterVersion }) => clusterVersion), IDS.map(() => version));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 // Earlier releases from the Git history run beside the current code, with each of them leading.
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
+import { MIN_PEER_VERSION, MIN_RAISED_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import type { ClusterMember } from "../../../effects/embedded/mod.ts";
 import { startTieBreaker } from "../../../effects/embedded/replicate/tie_breaker.ts";
 import { right } from "../../support/either.ts";
@@ -35,7 +35,7 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
 }
 
 releaseTest("the newest release below the minimum is refused, and says why", async () => {
-  const { clusterVersion, commit } = RELEASES["0.15.0"];
+  const { clusterVersion, commit } = RELEASES["0.16.0"];
   const old = await loadRelease(commit, clusterVersion, tempDirectory());
   await using cluster = new MixedCluster(CURRENT, 1);
   const [leader] = await startCounters(cluster);
@@ -44,7 +44,7 @@ releaseTest("the newest release below the minimum is refused, and says why", asy
     cluster.disks.delete(OLD);
     cluster.old = old;
   });
-  assertStringIncludes((await cluster.run(events.next())).value.message, "Upgrade every node to 0.16.0 first");
+  assertStringIncludes((await cluster.run(events.next())).value.message, "Upgrade every node to 0.17.0 first");
   await events.return?.();
 });
 
@@ -92,7 +92,7 @@ async function gainJob(old: Release): Promise<void> {
   );
   await cluster.clock.advance(15_000);
   assertEquals([fences.length, await cluster.run(stores[OLD - 1].dispatch(1))], [1, 6]);
-  await cluster.assertHealthy();
+  await cluster.assertHealthy(MIN_RAISED_VERSION);
 }
 
 /** Members of each release leave under a leader of the other, and as leaders. */
@@ -122,7 +122,7 @@ async function rollOutBesideTieBreaker(old: Release): Promise<void> {
   await cluster.lead(OLD);
   await cluster.restart(2, start(1), () => {});
   await cluster.clock.advance(2_000);
-  await cluster.assertHealthy();
+  await cluster.assertHealthy(MIN_RAISED_VERSION);
   const { appVersion, leader } = tieBreaker.node.status();
   assertEquals([appVersion, leader?.id], [1, OLD]);
 }

@@ -1,6 +1,5 @@
-// A cluster sends no named field of an array while it has a member of 0.16.0, and begins with the copy of `initial` that such a
-// member makes. Once that member is upgraded, the fields are kept, and the state stays what it was.
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+// Arrays with named fields, and the exact copy of `initial`, work beside a member of the previous release.
+import { assertEquals, assertRejects } from "@std/assert";
 import { pathToFileURL } from "node:url";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
@@ -8,12 +7,12 @@ import * as current from "../../../effects/host/mod.ts";
 import type { HostMachine, RunningHost } from "../../../effects/host/mod.ts";
 import type { RaftNode } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { left, right } from "../../support/either.ts";
+import { right } from "../../support/either.ts";
 import { RELEASES } from "../releases.ts";
 import { IDS, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
 import { CURRENT, loadRelease } from "./release.ts";
 
-const { clusterVersion, commit } = RELEASES["0.16.0"];
+const { clusterVersion, commit } = RELEASES["0.17.0"];
 
 type State = { counts: object; log: unknown[] };
 
@@ -21,14 +20,14 @@ type State = { counts: object; log: unknown[] };
 const MACHINE: HostMachine<State, unknown, boolean> = {
   initial: { counts: Object.create(null), log: [] },
   apply(state, command) {
-    state.log.push(command === "match" ? /a/.exec("ba") : command);
+    state.log.push(command);
     return [state, "constructor" in state.counts];
   },
 };
 
 const WITH_FIELD = Object.assign([1], { total: 1 });
 
-Deno.test("stateMachineOf beside 0.16.0", async () => {
+Deno.test("stateMachineOf beside 0.17.0", async () => {
   await using cluster = new MixedCluster(await loadRelease(commit, clusterVersion, tempDirectory()), 1);
   const start: StartMember<{ node: RaftNode<unknown, boolean, null, State>; close(): Promise<void> }> = async (
     { raft },
@@ -39,27 +38,16 @@ Deno.test("stateMachineOf beside 0.16.0", async () => {
     return { node, close: () => node.close({ transferLeadership: false }) };
   };
   const members = await cluster.start(start);
-  for (const { node } of members) assertEquals(right(await cluster.run(node.propose(node.id))), true);
-  const [{ node }] = members;
-  assertStringIncludes(left(await cluster.run(node.propose(WITH_FIELD))).message, "Finish the upgrade");
-
-  // The member of 0.16.0 falls behind, and must get entries, because it could not read the snapshot.
-  cluster.network.partition([[1, 2]]);
-  right(await cluster.run(node.propose("match")));
-  await assertRejects(() => cluster.run(node.compact()), Error, "Finish the upgrade");
-  cluster.network.healAll();
-  await cluster.assertHealthy();
+  for (const { node } of members) assertEquals(right(await cluster.run(node.propose(node.id))), false);
+  for (const { node } of members) right(await cluster.run(node.propose(WITH_FIELD)));
+  for (const { node } of members) await cluster.run(node.compact());
 
   const upgraded = await cluster.restart(OLD, start, () => cluster.old = CURRENT);
-  await cluster.clock.advance(3_000);
-  assertEquals(right(await cluster.run(upgraded.node.propose(WITH_FIELD))), true);
-  await cluster.run(upgraded.node.compact());
-  const restarted = await cluster.restart(OLD, start, () => {});
-  assertEquals(right(await cluster.run(restarted.node.read(null))).log, [1, 2, 3, /a/.exec("ba"), WITH_FIELD]);
+  assertEquals(right(await cluster.run(upgraded.node.read(null))).log, [1, 2, 3, WITH_FIELD, WITH_FIELD, WITH_FIELD]);
   await cluster.assertHealthy();
 });
 
-Deno.test("startHost beside 0.16.0", async () => {
+Deno.test("startHost beside 0.17.0", async () => {
   const directory = tempDirectory();
   await loadRelease(commit, clusterVersion, directory);
   const old: typeof current = await import(pathToFileURL(`${directory}/effects/host/mod.ts`).href);
@@ -86,29 +74,29 @@ Deno.test("startHost beside 0.16.0", async () => {
   };
   const call = async <A>(request: Promise<A>): Promise<A> => (await clock.advance(500), await clock.waitFor(request));
   const [host] = [await start(current, 1), await start(current, 2), await start(old, OLD)];
-  for (const id of IDS) assertEquals(right(await call(hosts.get(id)!.propose(id))), true);
-  right(await call(hosts.get(right(await host.waitForLeader()).id)!.transferLeadership(1)));
-  assertStringIncludes(left(await call(host.propose(WITH_FIELD))).message, "Finish the upgrade");
+  for (const leader of [1, OLD]) {
+    await call(hosts.get(right(await call(host.waitForLeader())).id)!.transferLeadership(leader));
+    await clock.advance(1_000);
+    assertEquals(right(await host.waitForLeader()).id, leader);
+    for (const id of IDS) assertEquals(right(await call(hosts.get(id)!.propose(WITH_FIELD))), false);
+  }
+  for (const id of IDS) right(await call(hosts.get(id)!.takeSnapshot()));
   await clock.advance(20_000); // the hosts compare their marks
 
-  await hosts.get(OLD)?.close();
-  right(await call(host.propose("match")));
-  assertStringIncludes(left(await call(host.takeSnapshot())).message, "Finish the upgrade");
-  assertStringIncludes(warnings.splice(0).join(), "cannot take a snapshot");
-
-  await start(current, OLD);
-  right(await call(host.propose("upgraded")));
-  assertEquals(right(await call(hosts.get(2)!.propose(WITH_FIELD))), true);
-  // A member that has never answered must not undo the switch, not even after a restart of all others.
-  right(await call(host.changeMembers({ addLearners: [4] })));
-  for (const id of IDS) right(await call((await start(current, id)).takeSnapshot()));
-  await clock.advance(20_000);
-  const { log } = right(await call((await start(current, OLD)).read()));
-  assertEquals([log, warnings], [[1, 2, 3, /a/.exec("ba"), "upgraded", WITH_FIELD], []]);
+  // Node 1 returns to the previous release, and the other node leaves it.
+  for (const [library, id] of [[old, 1], [current, OLD]] as const) {
+    await start(library, id);
+    await clock.advance(5_000);
+    assertEquals(right(await call(hosts.get(id)!.read())).log, Array(6).fill(WITH_FIELD));
+  }
+  assertEquals(warnings, []);
   for (const one of hosts.values()) await one.close();
 
-  // 0.16.0 would misread the storage from now on, so it must refuse it.
+  // 0.16.0 would misread the storage, so it must refuse it.
+  const older = tempDirectory();
+  await loadRelease(RELEASES["0.16.0"].commit, RELEASES["0.16.0"].clusterVersion, older);
   const stored = await storages.get(OLD)!.read();
-  await assertRejects(() => start(old, OLD), Error, "needs 0.17.0");
+  const refusing: typeof current = await import(pathToFileURL(`${older}/effects/host/mod.ts`).href);
+  await assertRejects(() => start(refusing, OLD), Error, "needs 0.17.0");
   assertEquals(await storages.get(OLD)!.read(), stored);
 });

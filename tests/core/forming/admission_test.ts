@@ -10,7 +10,7 @@ import {
   strangerOf,
 } from "../../../core/forming/admission.ts";
 import { type Handshake, type KnownPeer, knownPeer, type Profile } from "../../../core/forming/handshake.ts";
-import { describeRefusal } from "../../../effects/runtime/node/peers/refusals.ts";
+import { describeGap, describeRefusal } from "../../../effects/runtime/node/peers/refusals.ts";
 
 const OURS = { id: "ours", origin: "", epoch: 0 };
 const THEIRS = { lineage: { ...OURS, id: "theirs" } };
@@ -85,13 +85,16 @@ Deno.test("admission: who is refused", () => {
 });
 
 Deno.test("admission: a refusal names its cause and the remedy", () => {
+  assertStringIncludes(
+    describeGap({ kind: "cluster", actual: 10, required: 11 }),
+    "version 10, but the cluster requires 11",
+  );
   for (
     const [handshake, ...parts] of [
       [peer({ rolledBack: true }), "an old copy", "synced writes. Remove it from the cluster"],
       [peer({}, { incarnation: "other" }), "Node 2 has lost its data"],
       [peer(UNNAMED), "(cluster id not assigned yet) and node 1 (cluster id ours)", "Keep the", "under new ids"],
-      [peer({}, { version: 9 }), "supports cluster version 9, but the cluster requires 10"],
-      [peer({}, { version: 8 }), "Upgrade every node to 0.16.0 first"],
+      [peer({}, { version: 9 }), "Upgrade every node to 0.17.0 first"],
       [peer({ appVersion: 1 }), "supports application version 1"],
     ] as const
   ) {

@@ -276,7 +276,6 @@ Deno.test("a snapshot that pauses holds the node's batches back, and has the sta
       return Promise.resolve();
     };
     managedOf(machine)?.attach({
-      keepsArrayFields: () => true,
       hasSqlEditions: () => true,
       presentTime: () => 0,
       hashesStoredValues: () => true,

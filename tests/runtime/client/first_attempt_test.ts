@@ -38,16 +38,3 @@ Deno.test("a client whose clock is wrong needs one more request, once", async ()
     await served.cluster.close();
   }
 });
-
-Deno.test("a node of 0.16.0, which refuses the time, gets the commands without it", async () => {
-  const served = await ServedCluster.started(1);
-  const error = { type: "BadRequest", message: "Unknown query parameter.", executed: "no" };
-  served.between = (request, node) =>
-    request.url.includes("firstSentAt")
-      ? Promise.resolve(Response.json({ error }, { status: 400, headers: { "raftfold-accepts": "sessions" } }))
-      : node(request);
-  const client = served.client();
-  for (const sum of [1, 2, 3]) assertEquals(right(await served.cluster.clock.waitFor(client.propose(1))), sum);
-  assertEquals(served.asked.length, 4);
-  await served.cluster.close();
-});

@@ -26,7 +26,7 @@ export function describeRefusal(refusal: Refusal, ownId: NodeId): string {
 
 export function describeGap({ actual, kind, required }: VersionGap): string {
   if (kind === "cluster" && actual < MIN_PEER_VERSION) {
-    return `runs a release before 0.16.0, with cluster version ${actual}. Upgrade every node to 0.16.0 first. ` +
+    return `runs a release before 0.17.0, with cluster version ${actual}. Upgrade every node to 0.17.0 first. ` +
       "A custom transport must pass on `profile`";
   }
   return `supports ${kind} version ${actual}, but the cluster requires ${required}. Upgrade the node`;

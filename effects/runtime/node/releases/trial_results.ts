@@ -44,11 +44,10 @@ export async function requireSameResults(
   }
 }
 
-/** A member of 0.16.0 declares no pass, and runs no final trial. */
 function compareWithFollowers(parts: ResultsParts, own: Required<TrialResult>): TrialComparison {
   const { cluster, engine: { node }, network } = parts;
   const followers = node.configuration.members.filter((id) =>
-    id !== node.id && network.isConnected(id) && cluster.machineOf(id)?.hasPassed !== undefined
+    id !== node.id && network.isConnected(id) && cluster.machineOf(id) !== undefined
   );
   return compareResults(own, new Map(followers.map((id) => [id, cluster.machineOf(id)?.result])));
 }

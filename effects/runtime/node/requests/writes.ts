@@ -19,7 +19,6 @@ import {
   type Entry,
   type EntryId,
   isConfChange,
-  NO_BYTES,
   type NodeId,
   type Proposal,
   proposal,
@@ -33,11 +32,8 @@ import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
-import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../../machine/values/format.ts";
-import { supports } from "../state/cluster_versions.ts";
 import { AppendedProposals } from "./appended_proposals.ts";
 import { type Batch, type Forward, ForwardedProposals } from "./forwarded_proposals.ts";
-import { commandIn } from "./change_history.ts";
 import type { Requests } from "./requests.ts";
 import { LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 import { BatchWindow } from "./batch_window.ts";
@@ -221,18 +217,7 @@ export class Writes<Command, Reply> {
       leaderHasRoom: disk.peerHasRoom(leader, waits.map(({ pending }) => pending.proposal)),
     });
     if (outcome === "giveWay") queue.giveWay();
-    return outcome === "wait" ? [] : this.#withoutUnreadable(queue.take(node.term, maxBytes));
-  }
-
-  /** Rejects the commands that would stop a member of 0.16.0. A new node learns only now whether there may be one. */
-  #withoutUnreadable(batch: Batch<Reply>): Batch<Reply> {
-    const { cluster, requests } = this.#parts;
-    if (supports(cluster.local.loggedVersion, "arrayFields")) return batch;
-    return batch.filter(({ proposal, waiter }) => {
-      const isReadable = isConfChange(proposal) || !hasArrayFields(commandIn(proposal.data) ?? NO_BYTES);
-      if (!isReadable) waiter.reject(requests.rejected("InvalidRequest", FIELDS_NEED_UPGRADE));
-      return isReadable;
-    });
+    return outcome === "wait" ? [] : queue.take(node.term, maxBytes);
   }
 
   /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */

@@ -4,10 +4,13 @@
 /** The original log format. */
 export const BASE_VERSION = 1;
 
-/** Every release that this one works with supports this cluster version. It is that of 0.16.0. */
-export const MIN_PEER_VERSION = 9;
+/** Every release that this one works with supports this cluster version. It is that of 0.17.0. */
+export const MIN_PEER_VERSION = 10;
 
-/** A leader of 0.16.0 raises its cluster at least to this version. No command is proposed before that. */
+/** A leader raises its cluster at least to this version. Stores and jobs stay there beside members of 0.17.0. */
+export const MIN_RAISED_VERSION = 9;
+
+/** No command is proposed before the log has reached this version. */
 export const MIN_LOGGED_VERSION = 8;
 
 /**
@@ -26,8 +29,6 @@ export const FEATURE_VERSIONS = {
   presence: 8,
   /** The version of a machine of `defineMachine` in the cluster record. */
   machineVersions: 9,
-  /** The named fields of an array in the commands and snapshots of the default codec. */
-  arrayFields: 10,
   /** The exact copy of a machine's `initial` in a new cluster. */
   exactInitial: 10,
   /** The base of the fences of `whileLeader` in the record of a new cluster. */

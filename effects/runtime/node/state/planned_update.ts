@@ -3,7 +3,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Incarnation } from "../../storage/storage.ts";
-import { MIN_PEER_VERSION, TIE_BREAKER_APP_VERSION } from "./cluster_versions.ts";
+import { MIN_RAISED_VERSION, TIE_BREAKER_APP_VERSION } from "./cluster_versions.ts";
 import type { ClusterRecord, RecordUpdate } from "./cluster_record.ts";
 
 /** A member whose incarnation the leader knows. Its versions are those it last reported to this node, or 0. */
@@ -38,7 +38,7 @@ export function planUpdate(
   joiningAppVersions: readonly number[] = [],
 ): RecordUpdate | null {
   // A member that is down does not hold the version below the minimum, because this node would refuse it anyway.
-  const version = Math.max(MIN_PEER_VERSION, Math.min(...members.map((member) => member.version)));
+  const version = Math.max(MIN_RAISED_VERSION, Math.min(...members.map((member) => member.version)));
   const appVersion = Math.min(...members.map((member) => member.appVersion), ...joiningAppVersions);
   const hasApplication = members.some((member) => member.appVersion !== TIE_BREAKER_APP_VERSION);
   const unrecorded = members.filter(({ id }) => !record.incarnations.has(id));

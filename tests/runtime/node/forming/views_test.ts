@@ -283,10 +283,10 @@ Deno.test("the roster shows only what is synced, and a leaver is then notified",
 Deno.test("the view of admission includes learners and proposed versions", () => {
   const { local } = nodeWith({ applied: 1, metadata: { appVersion: 1, version: 6 } });
   const expected = { id: 1, name: "name", metadata: local.metadata, members: [1, 2, 3], applied: 1, isEmpty: false };
-  assertEquals(local.view, { ...expected, minVersion: 9, minAppVersion: 1 });
-  local.require(10, 2);
+  assertEquals(local.view, { ...expected, minVersion: 10, minAppVersion: 1 });
+  local.require(11, 2);
   local.require(3);
-  assertEquals(local.view, { ...expected, minVersion: 10, minAppVersion: 2 });
+  assertEquals(local.view, { ...expected, minVersion: 11, minAppVersion: 2 });
   for (local.removedAt of [1, 2]) assertEquals(local.isRemoved, local.removedAt === 2);
 });
 

@@ -1,4 +1,4 @@
-// Seeded resets beside members of 0.16.0.
+// Seeded resets beside members of 0.17.0.
 //
 // The release tier runs 1,000 seeds of stores with a job. The members differ in `leaseEndsOnDisconnect` and in their
 // release. The test kills members, and resets either end of their connections. Two runs may overlap in one case only:
@@ -15,7 +15,7 @@ import { runSeed } from "./run_seed.ts";
 
 releaseTest("jobs keep their guarantees under resets, whatever each member's lease and release", async (t) => {
   const directory = tempDirectory();
-  const { clusterVersion, commit } = RELEASES["0.16.0"];
+  const { clusterVersion, commit } = RELEASES["0.17.0"];
   await loadRelease(commit, clusterVersion, directory);
   const old = await loadBuild(directory);
   const seeds = times(1_000, 30);

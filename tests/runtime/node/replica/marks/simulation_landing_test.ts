@@ -26,8 +26,8 @@ Deno.test("everyday events stop no node, and a mistake after them is not served"
   for (const [mistake, count] of caught) assertGreater(count, 0, mistake);
 });
 
-Deno.test("an upgrade from 0.16.0 stops no node", async () => {
-  const { raft: previous } = await loadRelease(RELEASES["0.16.0"].commit, 9, tempDirectory());
+Deno.test("an upgrade from 0.17.0 stops no node", async () => {
+  const { raft: previous } = await loadRelease(RELEASES["0.17.0"].commit, 10, tempDirectory());
   for (let seed = 0; seed < times(6 * EVENT_NAMES.length, 1); seed++) {
     assertEquals((await simulateService(seed, { previous, style: STYLES[seed % STYLES.length] })).stops, 0);
   }
