@@ -172,9 +172,11 @@ export function loadToken(
   if (typeof token === "object" && "file" in token) return tokenFile(token.file, clock, logger);
   // An unusual name may be the token itself.
   const quote = (name: string): string => /^[A-Z_]+\d?$/.test(name) ? name : "that `env` names";
-  const [secret, source] = typeof token === "string"
+  const [text, source] = typeof token === "string"
     ? [token, `\`${option}\``]
     : [process.env[token.env] ?? "", `the environment variable ${quote(token.env)}`];
+  // No header can carry a line end or outer spaces, which `echo` and `readFileSync` leave.
+  const secret = text.trim();
   if (secret === "") return E.left(new BadInput(`Cannot load the token: ${source} must not be empty.`));
   return E.right(() => O.some(secret));
 }

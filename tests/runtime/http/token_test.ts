@@ -1,6 +1,10 @@
 import { assertEquals } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
+import { systemClock } from "../../../effects/base/clock/clock.ts";
+import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import { bearer } from "../../../effects/runtime/http/bearer.ts";
-import { isAuthorized, isSameSecret } from "../../../effects/runtime/http/token.ts";
+import { isAuthorized, isSameSecret, loadToken } from "../../../effects/runtime/http/token.ts";
+import { left, right } from "../../support/either.ts";
 
 Deno.test("isSameSecret() accepts only an identical secret", () => {
   for (const [given, secret] of [["a", "b"], ["", "a"], ["a", ""], ["ab", "a"], ["a", "ab"], ["é", "e"], ["", ""]]) {
@@ -37,4 +41,12 @@ Deno.test("isAuthorized() accepts tokens with spaces and non-ASCII characters", 
     assertEquals(isAuthorized(bearer(token), token.slice(1)), false, token);
   }
   assertEquals(isAuthorized("Bearer grün", "grün"), true);
+});
+
+Deno.test("a token is loaded without the line end that echo leaves, and a blank one is refused", () => {
+  assertEquals(right(loadToken("abc\n", systemClock, silentLogger))(), O.some("abc"));
+  assertEquals(
+    left(loadToken(" \n", systemClock, silentLogger)).message,
+    "Cannot load the token: `token` must not be empty.",
+  );
 });
