@@ -84,7 +84,7 @@ export interface MachineVersions {
    * Migrates the state. No query or command may overlap with this. A machine with `durability` stores `entry` in the same
    * transaction.
    */
-  switchTo(change: Switch & { readonly time: number; readonly edition?: number }, entry?: SwitchEntry): Promise<void>;
+  switchTo(change: Switch & SqlSwitch & { readonly time: number }, entry?: SwitchEntry): Promise<void>;
   /**
    * Rejects with a sentence if the migration of the present state fails, or is not deterministic. The state stays unchanged.
    * The node calls it between batches, and continues to apply them unless the machine holds them back.
@@ -94,8 +94,8 @@ export interface MachineVersions {
   trySwitch(to: number, time: number): Promise<void>;
   /** The time of the last final trial, until the state changes. `trySwitch` does not repeat its work for that time. */
   readonly triedTime?: number;
-  /** The edition of the rules for SQL by which the last final trial has passed. The entry of the switch records it. */
-  readonly triedEdition?: number;
+  /** What the entry of the switch records about the last final trial that has passed. */
+  readonly triedSql?: SqlSwitch;
   /**
    * A hash that is the same on all nodes that migrate to the same state, or null if there is none. Call it after `trySwitch`,
    * unless the machine has `durability`.
@@ -109,6 +109,18 @@ export interface MachineVersions {
   codec(): Codec<unknown>;
   /** Whether only the newest version knows this command. */
   isTooNew(command: unknown): boolean;
+}
+
+/**
+ * What the switch of a machine in SQLite records from cluster version 11.
+ *
+ * @internal
+ */
+export interface SqlSwitch {
+  /** The edition of the rules for SQL (`sqlite/sql/edition.ts`). */
+  readonly edition?: number;
+  /** A hash of the scripts that the switch runs. */
+  readonly scriptsHash?: string;
 }
 
 /**

@@ -139,8 +139,9 @@ async function report<Row, Failure>(
 ): Promise<Either<Failure | ReportRejected, Row[]>> {
   const { signal, values = [] } = decodeOrThrow(options, REPORT_OPTIONS);
   const barrier = await node.barrier({ signal });
-  if (E.isLeft(barrier)) return barrier;
+  if (E.isLeft(barrier) && !signal?.aborted) return barrier;
   try {
+    signal?.throwIfAborted();
     return E.right(await replica.report({ text, values }, signal) as Row[]);
   } catch (error) {
     return E.left({ type: "Rejected", reason: signal?.aborted ? "Aborted" : "QueryFailed", message: reasonOf(error) });

@@ -6,7 +6,7 @@ import { orNull } from "../../base/or_null.ts";
 import type { Codec } from "../codec.ts";
 import { isFailedCommand } from "../failed_command.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
-import type { MachineVersions, ManagingNode, SwitchEntry } from "../managed.ts";
+import type { MachineVersions, ManagingNode, SqlSwitch, SwitchEntry } from "../managed.ts";
 import type { Batch, Restored } from "../state_machine.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
 import { applyCommand, type Chain } from "./chain.ts";
@@ -25,8 +25,7 @@ export class SqlReplica implements MachineVersions {
   readonly store: Store;
   /** For each command of the last batch, a hash of what it has written. */
   effects: number[] = [];
-  /** The edition by which the last final trial has passed. Edition 1 is not logged, because 0.17.0 names none. */
-  triedEdition: number | undefined;
+  triedSql: SqlSwitch = {};
   readonly #chain: Chain;
   #node: ManagingNode | null = null;
   /** The last trial that has passed, until the state changes. */
@@ -66,12 +65,17 @@ export class SqlReplica implements MachineVersions {
     return this.inForce === 0 || isNewCommand(command, this.#chain.get(this.inForce).commandCodec, newest.commandCodec);
   }
 
-  async switchTo(
-    { edition, time, to }: Parameters<MachineVersions["switchTo"]>[0],
-    entry?: SwitchEntry,
-  ): Promise<void> {
-    this.#changed();
+  async switchTo(change: Parameters<MachineVersions["switchTo"]>[0], entry?: SwitchEntry): Promise<void> {
+    const { edition, scriptsHash, time, to } = change;
     const steps = this.#chain.steps(this.inForce, to, loggedEdition(edition));
+    // A node that builds its database from the log would otherwise give the logged commands other outcomes.
+    if (scriptsHash !== undefined && scriptsHash !== this.#chain.hashMigrations(this.inForce, to)) {
+      throw new MachineMisuse(
+        `The migration to version ${to} is not the one that the cluster has run. Undo its edit, and restart this node. ` +
+          "Then make the change in a new version.",
+      );
+    }
+    this.#changed();
     await this.store.migrate({ steps, time, isTrial: false, entry });
   }
 
@@ -86,7 +90,9 @@ export class SqlReplica implements MachineVersions {
     if (this.#trial?.to === to && this.#trial.time === time && this.#trial.edition === edition) return;
     const changes = this.#changes;
     await this.rehearse(to, time, edition);
-    this.triedEdition = edition === FIRST_EDITION ? undefined : edition;
+    this.triedSql = edition === FIRST_EDITION
+      ? {}
+      : { edition, scriptsHash: this.#chain.hashMigrations(this.inForce, to) };
     if (changes === this.#changes) this.#trial = { to, time, edition };
   }
 

@@ -122,6 +122,16 @@ Deno.test("an edit of the migrations in force is reported at the start, in both 
   }
 });
 
+Deno.test("a node does not build its database from the log with an edited migration", async () => {
+  await using nodes = new Nodes();
+  const { send } = await nodes.start(scripted("create table a (v)"));
+  await send("insert into a values (1), (1)");
+  const edited = await nodes.start(scripted("create table a (v unique)"));
+  assertMatch(JSON.stringify(await nodes.clock.waitFor(edited.node.stopped)), /not the one that the cluster has run/);
+  const reformatted = await nodes.start(scripted("-- the first\r\nCREATE TABLE a (v);"));
+  assertEquals(right(await reformatted.read("select v from a")), [[1], [1]]);
+});
+
 Deno.test("now in a read is the present, which needs no entry and no leader", async () => {
   await using nodes = new Nodes([1, 2, 3]);
   const [first, ...others] = [

@@ -87,6 +87,8 @@ const REFUSED_MIGRATIONS: readonly (readonly [string, RegExp])[] = [
 ];
 
 const SEARCH = `create virtual table notes using fts5(text); insert into notes values ('a red fox');
+  create table players (notes, rank);
+  create trigger renamed after update on players begin insert into notes (notes, rank) values ('pgsz', 4050); end;
   create view quoted as select format('%J', text) as text from notes`;
 
 /** Queries may use these, and commands must not. */
@@ -116,6 +118,8 @@ const PORTABLE: readonly string[] = [
   "select n.rowid from notes n join accounts on id = n.rowid where n.notes match 'fox'",
   "insert into notes (notes, rank) values ('rank', 'bm25(2.0)')",
   "insert into notes (notes) values ('optimize')",
+  "select p.notes, n.rank from players p join notes n on n.rowid = p.rowid where n.notes match 'fox' and p.rank = 1",
+  "update players set notes = 'a', rank = 'first' where rowid in (select rowid from notes where notes match 'fox')",
 ];
 
 const LAST_ROWID = 2n ** 63n - 1n;
@@ -133,7 +137,7 @@ const TOOL_FILES: Readonly<Record<string, string>> = {
   Prisma:
     `-- RedefineTables\nPRAGMA foreign_keys=OFF;\n${TAGS}\nPRAGMA foreign_key_check("tags");\nPRAGMA foreign_keys=ON;`,
   "drizzle-kit": `COMMIT TRANSACTION;\n${TAGS.replace(";", "\n--> statement-breakpoint")}\nBEGIN TRANSACTION;`,
-  ".dump": `PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n${TAGS}\nANALYZE sqlite_schema;
+  ".dump": `PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n${TAGS}\nDELETE FROM sqlite_sequence;\nANALYZE sqlite_schema;
     INSERT INTO sqlite_stat1 VALUES('tags',NULL,'1');\nCOMMIT;`,
   ".schema": `${TAGS}\nCREATE TABLE sqlite_sequence(name,seq);\nCREATE VIRTUAL TABLE f USING fts5(a)\n/* f(a) */;
     CREATE TABLE IF NOT EXISTS 'f_data'(id INTEGER PRIMARY KEY, block BLOB);`,

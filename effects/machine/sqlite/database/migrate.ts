@@ -8,7 +8,7 @@ import { quoteName, tokenize } from "../sql/tokens.ts";
 import { type SchemaObject, schemaOf } from "./digest.ts";
 import { KeyReuseWatch } from "./key_reuse.ts";
 import { storeEdition, storePosition, storeRecords, storeVersion } from "./own_tables.ts";
-import { optionalTableOf, statementsOf } from "./scripts.ts";
+import { isNeedless, statementsOf } from "./scripts.ts";
 
 /** The migration to one version. */
 export interface Step {
@@ -68,7 +68,7 @@ function runStep(connection: Connection, { edition, scripts }: Step, time: numbe
 }
 
 export function runStatement(connection: Connection, text: string, time: number, keys: KeyReuseWatch | null): void {
-  if (connection.catalog.isShadow(optionalTableOf(text) ?? "")) return;
+  if (isNeedless(text, connection.catalog)) return;
   explained(`in "${abbreviate(text)}"`, () =>
     connection.within("schema", time, (sql) => {
       const { kind, written } = connection.prepare(text);

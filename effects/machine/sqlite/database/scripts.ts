@@ -1,4 +1,5 @@
 // Reads the statements of a migration from a script, as drizzle-kit, Prisma, goose, dbmate and `sqlite3` write it.
+import type { Catalog } from "../sql/catalog.ts";
 import { abbreviate } from "../sql/connection.ts";
 import { type Edition, FIRST_EDITION } from "../sql/edition.ts";
 import { refusal } from "../sql/errors.ts";
@@ -71,9 +72,14 @@ function describeDamaged(statement: string): string {
     "Save it as UTF-8. If the character is intended, write char(65533).";
 }
 
-/** The name of the table that a statement creates unless it exists, as `.schema` writes for the shadow tables of fts5. */
-export function optionalTableOf(statement: string): string | undefined {
-  return /^create table if not exists (\S+)/.exec(headOf(statement))?.[1];
+/**
+ * Whether `sqlite3` has written the statement for one of SQLite's own tables, in a way that would fail here. `.schema` creates
+ * the shadow tables of fts5 again, and `.dump` empties the sequences also if no table has one any more.
+ */
+export function isNeedless(statement: string, catalog: Catalog): boolean {
+  const head = headOf(statement);
+  if (head === "delete from sqlite_sequence") return !catalog.has("sqlite_sequence");
+  return catalog.isShadow(/^create table if not exists (\S+)/.exec(head)?.[1] ?? "");
 }
 
 function headOf(statement: string): string {

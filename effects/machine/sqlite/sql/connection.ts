@@ -426,7 +426,7 @@ export function abbreviate(text: string): string {
 function whyAmbiguous(columns: readonly string[]): string | null {
   const repeated = columns.find((name, i) => columns.indexOf(name) < i);
   if (repeated === undefined) return null;
-  return `The result has two columns named ${repeated}, so a row would lose one. Rename one with AS, or call sql.arrays.`;
+  return `The result has two columns named ${repeated}, so a row would lose one. Rename one with AS.`;
 }
 
 function whyIllFormed(values: readonly unknown[]): string | null {

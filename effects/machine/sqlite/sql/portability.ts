@@ -69,12 +69,16 @@ export function whySnippetIsRefused(tokens: readonly Token[]): string | null {
     "treat other sizes differently.";
 }
 
-/** A search can name the function that computes `rank`, in three ways, and that function could be `snippet`. */
+/**
+ * A search can name the function that computes `rank`, in three ways, and that function could be `snippet`. An ordinary column
+ * may be named `rank` too, so `=` counts only before a string that looks like a call.
+ */
 export function whyRankIsRefused(tokens: readonly Token[], source: string, table: string): string | null {
   const assigned = tokens.flatMap(({ text }, i) => {
-    const isOperator = nameOf(tokens[i - 1]) === "rank" && (text === "match" || text === "=");
+    const value = tokens.slice(i + 1, i + 2);
+    const isOperator = text === "match" || (text === "=" && /^'\s*\w+\s*\(/.test(value[0].text));
     const isOption = text === "," && tokens[i - 1].text === "'rank'" && tokens[i - 3]?.text === "values";
-    return isOperator || isOption ? [tokens.slice(i + 1, i + 2)] : [];
+    return (isOperator && nameOf(tokens[i - 1]) === "rank") || isOption ? [value] : [];
   });
   const searches = callsOf(tokens, [table], ["into"]).flatMap((call) => call.slice(1));
   if ([...assigned, ...searches].every((value) => /^\s*bm25\s*\(/i.test(literalOf(value, source) ?? ""))) return null;

@@ -255,10 +255,17 @@ export class Inspection {
       calls("snippet") ? whySnippetIsRefused(tokens) : null,
       ...used.filter((table) => catalog.isFullText(table)).flatMap((table) => [
         this.#read.get(table)?.has("rank") || this.written.has(table) ? whyRankIsRefused(tokens, text, table) : null,
-        this.#read.get(table)?.has(table) ? whyHiddenColumnIsRefused(tokens, table) : null,
+        this.#readsOnlyHidden(table) ? whyHiddenColumnIsRefused(tokens, table) : null,
       ]),
     ];
     return problems.find((problem) => problem !== null) ?? null;
+  }
+
+  /** Whether it reads the hidden column of a full-text table, and uses no other column of that name, which the text would hide. */
+  #readsOnlyHidden(table: string): boolean {
+    const owners = [...this.#read].filter(([, columns]) => columns.has(table)).map(([name]) => name);
+    const isUpdated = this.#target?.updated.some((name) => lowerName(name) === table) ?? false;
+    return owners.length === 1 && owners[0] === table && !isUpdated;
   }
 }
 

@@ -336,7 +336,7 @@ export class Releases {
       void this.#try(++this.#trialCount);
       return;
     }
-    const machineSwitch = { ...due, time: this.#passedTime, edition: this.#parts.versions.triedEdition };
+    const machineSwitch = { ...due, time: this.#passedTime, ...this.#parts.versions.triedSql };
     const update = { appVersion: due.to, machineSwitch };
     cluster.local.require(system.cluster.version, due.to);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);

@@ -8,6 +8,7 @@ import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
 import type { Switch } from "../../../../core/releases/rollout.ts";
+import type { SqlSwitch } from "../../../machine/managed.ts";
 import type { TableLimits } from "../../session/limits.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { BASE_VERSION, supports } from "./cluster_versions.ts";
@@ -55,11 +56,9 @@ export interface RecordUpdate extends Partial<ClusterRecord> {
   readonly machineSwitch?: MachineSwitch;
 }
 
-export interface MachineSwitch extends Switch {
+export interface MachineSwitch extends Switch, SqlSwitch {
   /** The log time that `migrate` gets. */
   readonly time: number;
-  /** For a machine in SQLite, the edition of the rules for SQL (`machine/sqlite/sql/edition.ts`). */
-  readonly edition?: number;
 }
 
 /** The record before the first log entry. */

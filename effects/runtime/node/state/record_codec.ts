@@ -51,7 +51,7 @@ const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
   machineVersion: NATURAL,
   machineSwitch: t.intersection([
     t.type({ from: NATURAL, to: NATURAL, time: NATURAL }),
-    t.partial({ edition: NATURAL }),
+    t.partial({ edition: NATURAL, scriptsHash: t.string }),
   ]),
   addresses: byNode(t.string),
   incarnations: byNode(t.string),
