@@ -1,13 +1,7 @@
 // What `stepForming` asks the shell to do. Actions run in order, and the process may be killed between any two. Where a
 // comment says that an action *observes* something, the shell passes that observation back to `stepForming`.
 //
-// Terms:
-// - The *shell* is the code in `effects/` that performs the actions and reports the observations.
-// - A *place* is a node's id together with the founders of its cluster.
-// - An *incarnation* is the random id of a data directory.
-// - A *probe* asks the process at an address who it is.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - A *fence* is the fencing token of a job, which is derived from the term.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";

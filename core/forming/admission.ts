@@ -4,10 +4,8 @@
 // disks, old copies and partial restores break those assumptions, so such peers are refused. These rules have no state
 // besides what is stored, and the shell reports their findings to `stepForming`.
 //
-// Terms:
-// - An *incarnation* is the random id of a data directory.
+// docs/maintainers/forming.md defines the terms, except for these:
 // - A *lineage* identifies one history of a log. A restore or a recovery begins a new one.
-// - The *cluster record* is the replicated list of the members and their incarnations.
 // - A peer's *profile* is what it reports about itself in the handshake. An outdated peer sends none.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";

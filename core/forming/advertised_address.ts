@@ -1,11 +1,7 @@
 // Chooses the address that a searching process advertises to the others. Unless the program has configured one, the
 // process learns it by recognizing its own answer among the answers to its probes.
 //
-// Terms:
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import { O } from "../fp_ts.ts";
 import { type Address, isStatic } from "./addresses.ts";
 import { expectOf } from "./candidates.ts";

@@ -1,9 +1,7 @@
 // How a running node answers a probe, which asks who it is, and may also ask to join or to leave. `ProbeAnswer`
 // describes the fields.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - An *incarnation* is the random id of a data directory.
+// docs/maintainers/forming.md defines the terms.
 import { O } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { changeVoters } from "./ephemeral.ts";

@@ -2,12 +2,7 @@
 // list of addresses, they are the listed processes. With a shared name, they are all processes under that name. Any
 // doubt, such as a silent address, is a reason not to found a cluster yet.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - An *incarnation* is the random id of a data directory.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
+// docs/maintainers/forming.md defines the terms.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { E, O } from "../fp_ts.ts";

@@ -5,10 +5,7 @@
 // matching cluster that has contacted it, or proposes to found a cluster. The other functions say why a join has not
 // happened.
 //
-// Terms:
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *contact* is the address of a member that has reached this process by itself.
-// - An answer's `standing` is the summary of its cluster, which a node sends once it knows the cluster's id.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";

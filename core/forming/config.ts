@@ -1,8 +1,7 @@
 // The configuration of forming. Entry points such as `startNode`, `replicate` and `serve` share all rules, and differ
 // only in these settings.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Waits } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";

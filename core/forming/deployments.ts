@@ -12,11 +12,7 @@
 // - An ephemeral process that has met a cluster founds no other until that cluster proves to be foreign: it keeps
 //   answering for 30 s, while neither finds the other under the shared name.
 //
-// Terms:
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - An answer's `standing` is the summary of its cluster, which a node sends once it knows the cluster's id.
+// docs/maintainers/forming.md defines the terms.
 import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import { DNS_CACHE_MS, isStatic, withContacts } from "./addresses.ts";

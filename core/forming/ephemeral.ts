@@ -2,8 +2,7 @@
 // decides when it is ready. `wanted_voters.ts` decides who votes, `leaving.ts` when a member may close, and
 // `own_requests.ts` how a removed member joins again.
 //
-// Terms:
-// - A *roster* is the members as one node has stored them durably.
+// docs/maintainers/forming.md defines the terms, except for these:
 // - `expect` is the configured size of the cluster.
 // - A member that has joined is *established* once it has run for 30 s.
 import type { Option } from "fp-ts/lib/Option.js";

@@ -10,13 +10,7 @@
 //
 // If a founder was interrupted, and the others have founded the cluster without it, it abandons its attempt and joins.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A *place* is a node's id together with the founders of its cluster.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *contact* is the address of a member that has reached this process by itself.
+// docs/maintainers/forming.md defines the terms.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";

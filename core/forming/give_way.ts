@@ -5,12 +5,7 @@
 // other's, in which case it would have joined at its start. A node with a change in its log never gives way, so the
 // majority that holds a committed change keeps running.
 //
-// Terms:
-// - A *rival* is a second cluster at the same addresses.
-// - The *founders* are the initial members of a cluster.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - An answer's `standing` is the summary of its cluster, which a node sends once it knows the cluster's id.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O, pipe } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";

@@ -1,9 +1,6 @@
 // What two nodes report to each other in a handshake, and what they store about it. `admission.ts` decides on it.
 //
-// Terms:
-// - An *incarnation* is the random id of a data directory.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - The *cluster record* is the replicated list of the members and their incarnations.
+// docs/maintainers/forming.md defines the terms, except for these:
 // - A *start token* is a random string that a node stores at each start. An old copy of a directory lacks the later
 //   ones.
 import type { NodeId } from "../entry.ts";

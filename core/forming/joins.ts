@@ -4,13 +4,7 @@
 // A removal cannot be undone, so it needs evidence that a name server cannot fake: a silent member is replaced only if
 // an empty process is configured with that member's address, or if the member is ephemeral.
 //
-// Terms:
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - An *incarnation* is the random id of a data directory.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { E, O, pipe } from "../fp_ts.ts";

@@ -5,10 +5,7 @@
 // The member closes once a majority has confirmed its removal, or after `MAX_LEAVING_MS`. The last voter cannot be removed, so
 // it only *lingers* briefly, in case a new process is about to join and take over.
 //
-// Terms:
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - A *roster* is the members as one node has stored them durably.
-// - The *list* is the configured addresses, each of which is a *seed*.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import type { Departure, FormingStep } from "./action.ts";

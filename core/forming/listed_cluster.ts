@@ -2,11 +2,7 @@
 // DNS answer can lead to a process of another deployment, so the fact that a process answers at a listed address proves
 // little.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *probe* asks the process at an address who it is.
-// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
+// docs/maintainers/forming.md defines the terms.
 import { type Address, isStatic } from "./addresses.ts";
 import type { Answered } from "./probe.ts";
 

@@ -1,11 +1,7 @@
 // What the rules of forming may know about a running node: its identity, its log and its cluster's members. The shell
 // derives this view from the node, so the rules need no access to Raft's state.
 //
-// Terms:
-// - The *shell* is the code in `effects/` that performs the actions and reports the observations.
-// - The *founders* are the initial members of a cluster.
-// - An *incarnation* is the random id of a data directory.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";

@@ -1,11 +1,6 @@
 // The input of `stepForming`: what the shell has observed. Most observations answer one of the actions in `action.ts`.
 //
-// Terms:
-// - The *shell* is the code in `effects/` that performs the actions and reports the observations.
-// - The *founders* are the initial members of a cluster.
-// - A *place* is a node's id together with the founders of its cluster.
-// - An *incarnation* is the random id of a data directory.
-// - A *probe* asks the process at an address who it is.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";

@@ -3,11 +3,7 @@
 // A running node never moves its own data aside. It stores its decision and stops, and the next start does the move
 // here. A restart after a kill therefore takes the same path as a planned one.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A *place* is a node's id together with the founders of its cluster.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - An *incarnation* is the random id of a data directory.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep, MoveAside } from "./action.ts";

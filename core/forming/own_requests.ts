@@ -4,11 +4,7 @@
 // A removed member keeps running its node and keeps its data until it has a new id. The others may need its vote to
 // learn of the change, and its answers keep empty processes from founding a second cluster.
 //
-// Terms:
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - The *survey* is the probes that a running node sends periodically.
-// - A *roster* is the members as one node has stored them durably.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";

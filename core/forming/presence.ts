@@ -1,9 +1,8 @@
 // Collects the facts from which `wanted_voters.ts` chooses the voters, and makes the leader change to that choice.
 // Every member keeps these facts, so that they outlast an election.
 //
-// Terms:
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - Its *presence* is what it reports about itself in each handshake, and whenever that changes.
+// docs/maintainers/forming.md defines the terms, except for these:
+// - An ephemeral member's *presence* is what it reports about itself in each handshake, and whenever that changes.
 // - It is *young* from its join until it has run for `YOUTH_MS` and can read the state, and *established* from then on.
 // - It is *dead* once it has been silent for `MAX_SILENCE_MS`.
 import type { NodeId } from "../entry.ts";

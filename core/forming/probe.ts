@@ -4,12 +4,7 @@
 // DNS proves nothing: an answer may be late or stale, and its IP address may have passed to another node or cluster.
 // Nodes are therefore recognized by their incarnations, and clusters by the addresses that they themselves report.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - An *incarnation* is the random id of a data directory.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import type { NodeId } from "../entry.ts";
 import type { Address, Founders, Incarnation } from "./addresses.ts";
 

@@ -1,8 +1,6 @@
 // Why a process waits, is not added, fails to start or stops. The shell turns each reason into a sentence for the operator.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
+// docs/maintainers/forming.md defines the terms.
 import type { NodeId } from "../entry.ts";
 import type { Address, Founders } from "./addresses.ts";
 

@@ -1,11 +1,7 @@
 // Keeps track of rivals: other clusters that answer at this node's addresses, because a deployment has founded two by
 // mistake. A node reports its rivals in its answers to probes. `give_way.ts` decides which of the two clusters stops.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - The *survey* is the probes that a running node sends periodically.
-// - An answer's `standing` is the summary of its cluster, which a node sends once it knows the cluster's id.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O, pipe } from "../fp_ts.ts";
 import { type Address, DNS_CACHE_MS, isSame } from "./addresses.ts";

@@ -2,12 +2,7 @@
 // `choice.ts` decides from the answers whether it takes an id, asks to join, or proposes to found a cluster
 // (`founding.ts`). Unless it then has its place, it pauses and begins the next round.
 //
-// Terms:
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - A *place* is a node's id together with the founders of its cluster.
-// - The *claim* is the id and the founders that the program has configured, if any.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *probe* asks the process at an address who it is.
+// docs/maintainers/forming.md defines the terms.
 import { E, O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep, Wait } from "./action.ts";
 import { type Address, hasGrown } from "./addresses.ts";

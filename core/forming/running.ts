@@ -1,13 +1,6 @@
 // Forming while a node runs: `stepRunning` passes each event to the rules that it concerns.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - A *probe* asks the process at an address who it is.
-// - The *survey* is the probes that a running node sends periodically.
-// - A *visit* is a probe that also names its sender and the sender's founders.
-// - A *rival* is a second cluster at the same addresses.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import type { Action, Exclusion, FormingStep } from "./action.ts";

@@ -4,14 +4,7 @@
 // other process, or one whose id is taken, is `Searching` (`rounds.ts`). If it joins a cluster, it gets an unused id
 // from the leader, because under an old id it could repeat a vote that it has forgotten.
 //
-// Terms:
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - The *founders* are the initial members of a cluster.
-// - The *claim* is the id and the founders that the program has configured, if any.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *probe* asks the process at an address who it is.
-// - A *visit* is a probe that also names its sender and the sender's founders.
-// - A *contact* is the address of a member that has reached this process by itself.
+// docs/maintainers/forming.md defines the terms.
 import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import { type Address, isPartOf, isSame, isStatic, numbered, sharedNameOf, withContacts } from "./addresses.ts";

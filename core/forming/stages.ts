@@ -1,10 +1,7 @@
 // The stages of a running node. A node passes `Listening` or `Founding` only at the first start of a cluster, and
-// `Settling`, `Rejoining` and `Leaving` only if it is ephemeral. `step.ts` has the diagram.
+// `Settling`, `Rejoining` and `Leaving` only if it is ephemeral.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import type { NodeId } from "../entry.ts";
 import type { Address } from "./addresses.ts";
 import type { Roster } from "./probe.ts";

@@ -1,10 +1,7 @@
 // What a process does with the data directory that it finds. `started` chooses the place before the storage is open,
 // and `open_storage.ts` then decides whether the node runs on the data.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A *place* is a node's id together with the founders of its cluster.
-// - The *claim* is the id and the founders that the program has configured, if any.
+// docs/maintainers/forming.md defines the terms, except for these:
 // - To *search* is to probe the configured addresses for a cluster, before the process has an id.
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";

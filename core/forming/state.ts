@@ -3,13 +3,7 @@
 // The state holds durations instead of instants, and each is bounded, so that an exhaustive check can visit every
 // state.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - An *incarnation* is the random id of a data directory.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *probe* asks the process at an address who it is.
-// - The *survey* is the probes that a running node sends periodically.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";

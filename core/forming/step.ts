@@ -1,22 +1,7 @@
 // Forming: whether a process founds a cluster, joins one, gives way to one, leaves it or stops. Read this file first.
 //
-// ```text
-//        ┌─▶ Asking ─▶ Searching ─┐             ┌─▶ Listening ─┬─▶ Settling ─▶ Member ─▶ Leaving
-// Idle ──┴────────────────────────┴─▶ Idle ─────┴─▶ Founding ──┘                 └─▶ Rejoining
-//  ▲  Started                 StartNode  │  Opened                                   │
-//  └──────────── StartOver ──────────────┴─────────────────── Stop ──────────────────┘
-// ```
-//
-// A process skips the steps that do not apply to it. Every entry point uses this function, with its own `Config`.
-// docs/reference/forming.md states the guarantees, which tests/core/forming/model checks in every reachable state.
-//
-// The files of this directory use these terms:
-// - The *founders* are the initial members of a cluster. A *place* is a node's id together with those founders.
-// - An *incarnation* is the random id of a data directory. A process is *empty* if it has never had a log entry or a snapshot.
-// - The *list* is the configured addresses. A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *probe* asks the process at an address who it is. The *survey* is the probes that a running node sends periodically.
-// - A *rival* is a second cluster at the same addresses. One of the two *gives way*: it stops, and joins the other.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// Every entry point uses this function, with its own `Config`. docs/maintainers/forming.md has the terms, the invariants and
+// a diagram of the states.
 import type { FormingStep } from "./action.ts";
 import type { Observation } from "./observation.ts";
 import { stepRunning } from "./running.ts";

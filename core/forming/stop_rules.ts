@@ -1,12 +1,7 @@
 // When a running node stops because its own data is wrong. Normally its peers keep such a node from serving, by
 // refusing its handshake. A sole voter needs no peer to serve, so it must stop itself.
 //
-// Terms:
-// - The *founders* are the initial members of a cluster.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - An *incarnation* is the random id of a data directory.
-// - The *survey* is the probes that a running node sends periodically.
-// - A *roster* is the members as one node has stored them durably.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";

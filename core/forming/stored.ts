@@ -1,12 +1,7 @@
 // What forming stores in a data directory. These facts must survive a restart, because a process that forgot them could
 // found a second cluster, or serve from data that it has abandoned.
 //
-// Terms:
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
-// - A *fence* is the fencing token of a job, which is derived from the term.
-// - A cluster *gives way* if it stops so that its processes can join an older cluster at the same addresses.
+// docs/maintainers/forming.md defines the terms.
 import type { Address, Incarnation } from "./addresses.ts";
 
 /** What forming stores in a data directory, besides the place. */

@@ -2,12 +2,7 @@
 // moved, and for a second cluster. `survey_probes.ts` chooses the probes, and `survey_answers.ts` learns from the
 // answers.
 //
-// Terms:
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *visit* is a probe that also names its sender and the sender's founders.
-// - A *rival* is a second cluster at the same addresses.
-// - The list is *vacant* if no seed leads to a connected member any more.
+// docs/maintainers/forming.md defines the terms.
 import type { Action, FormingStep } from "./action.ts";
 import type { Address } from "./addresses.ts";
 import type { MemberView, View } from "./node_view.ts";

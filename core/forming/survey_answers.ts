@@ -1,12 +1,7 @@
 // What a running node learns from the answers to its periodic probes: which processes could join, where the members
 // are, and whether its own address has changed.
 //
-// Terms:
-// - An *incarnation* is the random id of a data directory.
-// - A process is *empty* if it has never had a log entry or a snapshot.
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
+// docs/maintainers/forming.md defines the terms.
 import { O } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Address, isStatic } from "./addresses.ts";

@@ -1,13 +1,7 @@
 // Chooses the addresses that a running node probes periodically, and what each probe says. A healthy cluster with one
 // IP address per node sends no probes.
 //
-// Terms:
-// - The *list* is the configured addresses, each of which is a *seed*.
-// - A *shared name* is a list of one DNS name that resolves to all processes.
-// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
-// - A *visit* is a probe that also names its sender and the sender's founders.
-// - A *rival* is a second cluster at the same addresses.
-// - The list is *vacant* if no seed leads to a connected member any more. The members then keep visiting it.
+// docs/maintainers/forming.md defines the terms.
 import { O } from "../fp_ts.ts";
 import { type Address, isStatic } from "./addresses.ts";
 import { addresseesOf, ownRequest } from "./own_requests.ts";

@@ -1,9 +1,7 @@
 // What the rules of a running node share: questions about the node, and the way in which rules are combined. A rule
 // takes the state, and returns the next state with some actions.
 //
-// Terms:
-// - An *incarnation* is the random id of a data directory.
-// - The *list* is the configured addresses, each of which is a *seed*.
+// docs/maintainers/forming.md defines the terms.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";

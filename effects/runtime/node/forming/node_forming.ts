@@ -3,9 +3,7 @@
 // nothing: it reports events, and carries out the resulting actions. `discovery.ts` and `start_over.ts` do the same
 // before the node runs.
 //
-// Founders are a cluster's initial members. A survey probes the configured addresses, to find other processes and
-// clusters. An ephemeral member leaves the cluster when it stops, and declares its presence in its profile: whether it
-// has only just started, or is leaving. A roster is a node's list of members, which tells a leaver that it has left.
+// docs/maintainers/forming.md defines the terms.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
