@@ -79,6 +79,7 @@ import "../machine/codec_loss_test.ts";
 import "../machine/define_machine_test.ts";
 import "../machine/former_hash_test.ts";
 import "../machine/json_codec_test.ts";
+import "../machine/note_test.ts";
 import "../machine/sqlite/verify_test.ts";
 import "../machine/state_hash_test.ts";
 import "../mutation/mutate_test.ts";
