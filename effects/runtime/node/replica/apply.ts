@@ -1,9 +1,7 @@
 // Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
 //
-// The applier can be interrupted in three ways, which other components request:
-// - It is *held* while work on the whole state is in progress, such as a snapshot. Nothing is applied, but queries run.
-// - Its state is *withheld* while it may be wrong. Entries are applied, but no query runs and no snapshot is taken.
-// - It is *suspended* once its state is known to be corrupt. Neither happens until a snapshot has replaced the state.
+// `ApplierState` says what the applier may do. In any state, it can also be *held* by work on the whole state, such as a snapshot.
+// It then begins no step, but queries run.
 import * as E from "fp-ts/lib/Either.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
@@ -72,6 +70,44 @@ const MAX_BATCH_ENTRIES = 1024;
 /** A durable state machine buffers a whole batch before it can apply backpressure. */
 const MAX_BATCH_BYTES = 2 << 20;
 
+/** Several causes may apply at once, and the first one in this list counts. */
+type ApplierState =
+  | "Stopped"
+  /** A snapshot is queued or being loaded. */
+  | "Restoring"
+  /** The state is corrupt or outdated, and awaits a snapshot. */
+  | "Suspended"
+  /** The replay after a start has yet to pass the guard's checks. */
+  | "Checking"
+  /** The guard waits for a comparison with the peers. */
+  | "Undecided"
+  /** The state differs from that of the peers, so requests are refused. */
+  | "Disputed"
+  | "Serving";
+
+interface Permits {
+  /** Whether the next entry or snapshot is processed. */
+  readonly steps: boolean;
+  /** Whether the callbacks of `whenAtRest` run. They wait for a decision, because a snapshot could store a wrong state. */
+  readonly workAtRest: boolean;
+}
+
+const PERMITS: Readonly<Record<ApplierState, Permits>> = {
+  Stopped: { steps: false, workAtRest: true },
+  Restoring: { steps: true, workAtRest: true },
+  Suspended: { steps: false, workAtRest: true },
+  Checking: { steps: true, workAtRest: false },
+  Undecided: { steps: true, workAtRest: false },
+  Disputed: { steps: true, workAtRest: true },
+  Serving: { steps: true, workAtRest: true },
+};
+
+interface Suspension {
+  readonly reason: string;
+  /** If the state is only outdated or deleted, a committed index that it lacks. Otherwise 0. */
+  readonly awaitedIndex: number;
+}
+
 /** Owns access to the state machine. */
 export class Applier<Command, Reply, Query, Answer> {
   readonly #parts: ApplierParts<Command, Reply, Query, Answer>;
@@ -98,12 +134,10 @@ export class Applier<Command, Reply, Query, Answer> {
   #time: number;
   /** The last entry taken from the queue. It is ahead of `index` during a batch and after a failed one. */
   dequeued: number;
-  /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
-  corruption: string | null = null;
+  /** It lasts until a snapshot has been restored, and no query runs meanwhile. */
+  #suspension: Suspension | null = null;
   /** Why requests are refused, while the state differs from that of the peers. Applying continues. */
   dispute: string | null = null;
-  /** If the state is suspended because it is outdated or deleted, a committed index that it lacks. Otherwise 0. */
-  awaitedIndex = 0;
   /** The last load of a snapshot, if it has filled the volume. */
   failedLoad: FailedLoad | null = null;
   /** An index at which a batch must end, because the state is hashed there. */
@@ -121,6 +155,24 @@ export class Applier<Command, Reply, Query, Answer> {
     this.#index = index;
     this.dequeued = index;
     this.#time = parts.system.time.now;
+  }
+
+  get state(): ApplierState {
+    if (this.#stopped) return "Stopped";
+    if (this.#snapshot !== null) return "Restoring";
+    if (this.#suspension !== null) return "Suspended";
+    if (this.#replay !== null) return "Checking";
+    if (this.#isUndecided) return "Undecided";
+    return this.dispute === null ? "Serving" : "Disputed";
+  }
+
+  /** Why the state cannot be trusted, or null. */
+  get corruption(): string | null {
+    return this.#suspension?.reason ?? null;
+  }
+
+  get awaitedIndex(): number {
+    return this.#suspension?.awaitedIndex ?? 0;
   }
 
   get index(): number {
@@ -201,15 +253,15 @@ export class Applier<Command, Reply, Query, Answer> {
   /** Suspends the state machine if `error` reports corruption. Returns whether it does. */
   suspendIfCorrupt(error: unknown): boolean {
     if (!(error instanceof StateCorruption)) return false;
-    this.corruption ??= error.message;
+    this.#suspension ??= { reason: error.message, awaitedIndex: 0 };
     this.#gate.close();
     return true;
   }
 
   /** Suspends a state that is not corrupt, but can reach the committed `index` only through a snapshot. */
   suspendUntilSnapshot(index: number, reason: string): void {
-    this.awaitedIndex = index;
-    this.suspendIfCorrupt(new StateCorruption(reason));
+    this.#suspension = { reason: this.corruption ?? reason, awaitedIndex: index };
+    this.#gate.close();
   }
 
   /**
@@ -294,11 +346,12 @@ export class Applier<Command, Reply, Query, Answer> {
   #run(): void {
     try {
       for (;;) {
-        const isGuarded = !this.#stopped && this.corruption === null && !this.isRestoring;
-        const replay = isGuarded ? this.#replay : null;
-        if (replay?.indexes[0] === this.#index) return this.#wait(this.#check(replay));
-        const mustWait = replay !== null || (isGuarded && this.#isUndecided);
-        if (!mustWait && this.#atRest.length > 0) this.#runAtRest();
+        const { state } = this;
+        if (state === "Checking" && this.#replay?.indexes[0] === this.#index) {
+          return this.#wait(this.#check(this.#replay));
+        }
+        const permits = PERMITS[state];
+        if (permits.workAtRest && this.#atRest.length > 0) this.#runAtRest();
 
         const step = this.#nextStep();
         if (step === null || this.isHeld) return;
@@ -335,7 +388,7 @@ export class Applier<Command, Reply, Query, Answer> {
 
   /** The snapshot or entry to process next, or null if there is none or the state awaits a repair. */
   #nextStep(): Snapshot | Entry | null {
-    if (this.#stopped || (this.corruption !== null && this.#snapshot === null)) return null;
+    if (!PERMITS[this.state].steps) return null;
     return this.#snapshot?.index === this.dequeued ? this.#snapshot : this.#queue.first;
   }
 
@@ -518,10 +571,9 @@ export class Applier<Command, Reply, Query, Answer> {
     } finally {
       if (this.#snapshot === snapshot) this.#snapshot = null;
     }
-    this.corruption = null;
+    this.#suspension = null;
     this.failedLoad = null;
     this.#replay = null;
-    this.awaitedIndex = 0;
     this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;
     // The snapshot may end at the batch that failed, which was never reported as applied.

@@ -72,8 +72,8 @@ export const MACHINES: readonly Mutant[] = [
     name: "snapshot-precedes-replay-check",
     description: "A requested snapshot stores a changed state before the replay is checked.",
     file: "effects/runtime/node/replica/apply.ts",
-    find: "const mustWait = replay !== null || (isGuarded && this.#isUndecided);",
-    replace: "const mustWait = false;",
+    find: "if (permits.workAtRest && ",
+    replace: "if (",
     ...caughtInMarks("nothing shows a changed digest after a kill", "replay"),
   },
   {
