@@ -1,5 +1,7 @@
 // The machine behind `stateMachineOf`: the methods that a program may wrap, and the internal part that a node uses.
 import type { MarkKind } from "../../../core/marks/mark.ts";
+import type { TimeSlice } from "../../base/clock/clock.ts";
+import { CommandThrew } from "../command_threw.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { MachineVersions, ManagedMachine, ManagingNode, Marking, Origin } from "../managed.ts";
 import { hashReplica } from "../marks/state_marks.ts";
@@ -7,7 +9,6 @@ import { InvalidResult } from "../replica.ts";
 import type { Batch, StateMachine } from "../state_machine.ts";
 import { copyData } from "../values/copy.ts";
 import { type AnyMachine, chainOf, hasVersion, type Link } from "../versions/chain.ts";
-import { Batches } from "./batches.ts";
 import { StagedMachine } from "./staged_machine.ts";
 
 export type AdapterOptions = Pick<AnyMachine, "query" | "withTime">;
@@ -148,4 +149,44 @@ export class Adapter implements ManagedMachine {
 
 function alreadyUsed(applied: number): string {
   return `This state machine has already applied entry ${applied}. Call stateMachineOf for each start of each node.`;
+}
+
+const MAX_COMMANDS = 16;
+
+type Slice = Pick<TimeSlice, "isOver" | "pause">;
+
+/**
+ * Applies the commands of a batch one at a time. A node's work for a batch is as much as that for a fast command, so fast
+ * commands share one. Slow commands must not delay heartbeats and reads, so a batch pauses, and the next ones are short again.
+ */
+export class Batches {
+  /** False if a wrapper may rely on getting one command at a time. */
+  mayShare = false;
+  /** The most commands that the next batch may have. */
+  limit = 1;
+
+  /** `applyAt` gets the position of each command. Without a `slice`, the batch never pauses. */
+  apply<Reply>(
+    indexes: readonly number[],
+    applyAt: (position: number) => Reply,
+    slice: Slice | undefined,
+  ): readonly Reply[] | Promise<readonly Reply[]> {
+    if (this.mayShare) this.limit = Math.min(MAX_COMMANDS, 2 * this.limit);
+    const replies: Reply[] = [];
+    const resume = (): readonly Reply[] | Promise<readonly Reply[]> => {
+      while (true) {
+        try {
+          replies.push(applyAt(replies.length));
+        } catch (error) {
+          throw indexes.length === 1 ? error : new CommandThrew(indexes[replies.length], error);
+        }
+        if (replies.length === indexes.length) return replies;
+        if (slice?.isOver) {
+          this.limit = 1;
+          return slice.pause().then(resume);
+        }
+      }
+    };
+    return resume();
+  }
 }

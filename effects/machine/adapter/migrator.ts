@@ -4,6 +4,7 @@
 // works on a copy, which `migrate` may change although the live state is frozen. The result is copied too, so that it equals
 // a state that is restored from a snapshot, and shares nothing with the program's constants.
 import type { Bytes } from "../../../core/entry.ts";
+import { type HeapUsage, heapUsage, RAISE_HEAP } from "../../base/platform/heap.ts";
 import type { Environment } from "../check/environment.ts";
 import { logCodec, orThrow } from "../machine_codecs.ts";
 import type { ManagingNode } from "../managed.ts";
@@ -15,9 +16,7 @@ import { searchUnkept } from "../values/unkept.ts";
 import type { Link } from "../versions/chain.ts";
 import { findCodecLoss } from "../versions/codec_loss.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
-import type { RoomCheck } from "./heap_room.ts";
-import { newStage, type Stage } from "./stage.ts";
-import { StateReader } from "./state_reader.ts";
+import { newStage, type Stage, StateReader } from "./stage.ts";
 
 /** Estimates the number of values from the size of an encoded state. */
 const ENCODED_BYTES_PER_VALUE = 12;
@@ -179,5 +178,35 @@ async function blaming<A>(link: Link, work: () => A | Promise<A>): Promise<A> {
     return await work();
   } catch (cause) {
     throw migrationFailure(link, cause);
+  }
+}
+
+/** What all copies of a rehearsal take together, for each value of the state. They share its strings. */
+const HEAP_BYTES_PER_VALUE = 120;
+/** That is too much for a state of many numbers, so the need is also limited to this multiple of the heap in use. */
+const HEAP_FACTOR = 3;
+/** The collector gives up before the heap is full. */
+const USABLE_HEAP_SHARE = 0.9;
+/** A smaller state needs no more room than an ordinary request, however full the program has made the heap. */
+const MIN_CHECKED_VALUES = 10_000;
+
+/** Throws if the heap has no room to migrate a state with this many values. */
+type RoomCheck = (values: number) => void;
+
+/** Estimates whether the heap has room for the copies that a migration makes. */
+export class HeapRoom {
+  /** The usage includes garbage, above all that of the last trial, so the lowest reading is the best one. */
+  #lowestBytes = Infinity;
+
+  /** Call before the first copy of a migration. */
+  newCheck({ limitBytes, usedBytes }: HeapUsage = heapUsage()): RoomCheck {
+    const liveBytes = Math.min(this.#lowestBytes, usedBytes);
+    this.#lowestBytes = liveBytes;
+    return (values) => {
+      const neededBytes = Math.min(values * HEAP_BYTES_PER_VALUE, HEAP_FACTOR * liveBytes);
+      if (values < MIN_CHECKED_VALUES || liveBytes + neededBytes <= USABLE_HEAP_SHARE * limitBytes) return;
+      const limit = `${Math.round(limitBytes / 2 ** 20)} MiB`;
+      throw new RangeError(`the heap of ${limit} has no room for copies of the state. Raise its limit, ${RAISE_HEAP}`);
+    };
   }
 }

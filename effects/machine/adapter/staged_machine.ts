@@ -1,9 +1,8 @@
 // The state of a machine under `stateMachineOf`, together with the version that it belongs to. A machine without a version
 // has a single stage.
 //
-// A *link* is one version in the machine's chain, and a *stage* is a state together with its link. Before a switch, this class may
-// also hold two migrated copies of the state: a *view* that serves reads, and the result of the final trial, which the switch then
-// takes over. Each command makes both outdated. A machine is *unborn* in a new cluster whose log has not named a version yet.
+// Before a switch, it may also hold a view and the result of the final trial. Each command makes both outdated.
+// docs/maintainers/releases.md defines the terms.
 import type { Bytes } from "../../../core/entry.ts";
 import type { MachineVersions, ManagingNode, MigratedView, Origin } from "../managed.ts";
 import type { Beginning, MachineReplica } from "../replica.ts";
@@ -11,9 +10,9 @@ import type { Codec } from "../codec.ts";
 import { type Link, missingVersion } from "../versions/chain.ts";
 import { callMigrate } from "../versions/migration.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
-import { HeapRoom } from "./heap_room.ts";
 import {
   hashMigrated,
+  HeapRoom,
   keepsState,
   migrateForSwitch,
   migrateIfRoom,

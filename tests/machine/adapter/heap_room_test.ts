@@ -1,5 +1,5 @@
 import { assertThrows } from "@std/assert";
-import { HeapRoom } from "../../../effects/machine/adapter/heap_room.ts";
+import { HeapRoom } from "../../../effects/machine/adapter/migrator.ts";
 
 const MIB = 2 ** 20;
 const usage = (usedMib: number) => ({ usedBytes: usedMib * MIB, limitBytes: 2_048 * MIB });

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { Buffer } from "node:buffer";
 import type { HostMachine } from "../../../effects/host/mod.ts";
-import { Batches } from "../../../effects/machine/adapter/batches.ts";
+import { Batches } from "../../../effects/machine/adapter/adapter.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
 import * as raft from "../../../mod.ts";
 import { stateMachineOf } from "../../../mod.ts";
