@@ -72,6 +72,8 @@ export class ClusterGuard {
   hasMarks = false;
   /** `Releases` keeps it current. */
   machine: MachineDeclaration | undefined;
+  /** Called when a connected peer has sent a new profile. */
+  onProfileChanged = (): void => {};
   readonly #parts: ClusterGuardParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
@@ -207,6 +209,7 @@ export class ClusterGuard {
     contact.peer = peer;
     contact.refusal = this.#learnAndDecide(peer);
     if (contact.refusal === null) this.#noteDeclaration(peer);
+    this.onProfileChanged();
   }
 
   /** Call for everything that arrives from a peer. Returns the reason to close its connection, or null. */

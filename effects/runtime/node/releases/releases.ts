@@ -43,7 +43,6 @@ import { memberChange } from "../state/record_codec.ts";
 import { supports } from "../state/cluster_versions.ts";
 import { leaderOf } from "../state/engine.ts";
 import { switchIn } from "../state/switch_entries.ts";
-import { TrialGuard } from "./trial_guard.ts";
 import { Trials, type TrialsParts } from "./trials.ts";
 import { ViewReads } from "./view_reads.ts";
 
@@ -90,10 +89,10 @@ export class Releases {
       if (change !== undefined) this.#switches.push({ ...change, index, at: clock.now() });
     }
     const { view } = parts.versions;
-    const guard = new TrialGuard(parts.cluster.local, parts.versions, parts.signal);
-    const trials = new Trials(parts, guard, () => this.#trialEnded());
+    const trials = new Trials(parts, () => this.#trialEnded());
     this.#trials = trials;
-    this.#viewReads = view === undefined ? null : new ViewReads({ ...parts, guard, trials, view });
+    parts.cluster.onProfileChanged = () => trials.reviewResults();
+    this.#viewReads = view === undefined ? null : new ViewReads({ ...parts, trials, view });
     this.#logged = { awaited: "", oldestNeeded: parts.versions.all[0] };
     parts.journal.poll(() => {
       const { failure } = trials;
@@ -138,7 +137,9 @@ export class Releases {
 
   /** Whether a leader may switch soon, as far as this node knows. */
   get isSwitchDue(): boolean {
-    return O.isSome(deployedSwitch(this.#rollout)) && this.#failedMembers.length === 0;
+    const { all, inForce } = this.#parts.versions;
+    // A new cluster has no rules before its first switch, which may precede the members' declarations.
+    return (inForce < all[0] || O.isSome(deployedSwitch(this.#rollout))) && this.#failedMembers.length === 0;
   }
 
   /** Returns null if the version in force knows the command. */
@@ -197,6 +198,7 @@ export class Releases {
   }
 
   tick(): void {
+    this.#trials.reviewResults();
     if (!this.#isSwitching) {
       this.#trials.tick();
       this.#joinFinalTrial();

@@ -1,19 +1,16 @@
 // Reads before a switch, if the version in force has no `query` of its own. Each then needs a migrated copy of the whole state.
-// That copy is the *view*.
 // The reads that wait share the next copy, and making copies takes a bounded share of the time, so that writes continue.
 import { withAnySignal } from "../../../base/abortable.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { MigratedView } from "../../../machine/managed.ts";
 import { QueryTimeout } from "../replica/query_gate.ts";
-import type { TrialGuard } from "./trial_guard.ts";
 import type { Trials, TrialsParts } from "./trials.ts";
 
 /** After a copy, commands are applied for this many times as long as it took. */
 const PAUSE_FACTOR = 3;
 
 interface ViewReadsParts extends Pick<TrialsParts, "applier" | "clock" | "signal"> {
-  readonly guard: TrialGuard;
-  readonly trials: Pick<Trials, "rehearsal" | "viewFailed">;
+  readonly trials: Pick<Trials, "runForView">;
   readonly view: MigratedView;
 }
 
@@ -46,25 +43,18 @@ export class ViewReads {
   }
 
   async #refreshSoon(): Promise<void> {
-    const { clock, guard, signal, trials } = this.#parts;
+    const { clock, signal, trials } = this.#parts;
     if (clock.now() < this.#allowedAt) await wait(this.#allowedAt - clock.now(), clock, signal);
-    // Until it has run once, `migrate` may crash the process, and a read must not cause that at every start.
-    // The guard notes the attempt on disk, and refuses it if the last one has crashed.
-    const awaitsFirstTrial = trials.rehearsal.type === "Pending";
-    const hasCrashed = guard.refusal !== null;
-    await (awaitsFirstTrial || hasCrashed ? guard.run(() => this.#refresh()) : this.#refresh());
+    await trials.runForView(() => this.#refresh());
   }
 
   async #refresh(): Promise<void> {
-    const { applier, clock, signal, trials, view } = this.#parts;
+    const { applier, clock, signal, view } = this.#parts;
     // The state must not change during the copy, so applying is held from the end of the current batch.
     const release = await applier.runAtRest(() => applier.hold());
     const began = clock.now();
     try {
       if (!signal.aborted && view.isStale(applier.time)) await view.refresh(applier.time);
-    } catch (error) {
-      trials.viewFailed(error, began);
-      throw error;
     } finally {
       this.#allowedAt = clock.now() + PAUSE_FACTOR * (clock.now() - began);
       clock.soon(release); // after the waiting reads

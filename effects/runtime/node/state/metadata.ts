@@ -52,7 +52,7 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly contacts?: readonly Address[];
   /** Whether an ephemeral member has run long enough that the majority may depend on it. */
   readonly isEstablished?: boolean;
-  /** Set while the process with the number `start` runs the `migrate` with this `fingerprint` (see `trial_guard.ts`). */
+  /** Set while the process with the number `start` runs the `migrate` with this `fingerprint` (see `trials.ts`). */
   readonly trial?: { readonly start: number; readonly fingerprint: string };
   /** The latest switch of the machine's version that this node has applied. */
   readonly lastSwitch?: { readonly to: number; readonly index: number };

@@ -119,7 +119,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "switch-compares-no-results",
     description: "The leader switches although the members have migrated to different states.",
-    file: "effects/runtime/node/releases/trial_results.ts",
+    file: "effects/runtime/node/releases/trials.ts",
     find: "differing.length > 0",
     replace: "false",
     ...caughtInReleases("a migrate whose result depends on the process", "trials"),
