@@ -137,7 +137,7 @@ Deno.test("unknown versions are rejected in both formats", async () => {
     new DataView(bytes.buffer, bytes.byteOffset).setUint16(6, major, true);
     assertNamed(
       await attempt(readRecording(files(FILES.with(0, { ...FILES[0], bytes })))),
-      /^00000001\.recording at byte 0: Cannot read: recording format \d+\.10 is (newer|older) than 1\./,
+      /^00000001\.recording at byte 0: Cannot read: recording format \d+\.11 is (newer|older) than 1\./,
       `version ${major}`,
     );
     const lines = LINES.with(0, JSON.stringify({ recording: { major, minor: 0 } }));
