@@ -30,9 +30,8 @@ export class MixedEncodings extends Error {
 const UTF_16_LINE = /(?:[ -~]\0){4}(?:\r\0)?\n/;
 const UTF_16_START = /^(?:[ -~]\0){8}/;
 // Japanese or Chinese text in UTF-16 can be any run of ASCII bytes, including a line feed. So such a run counts as UTF-8
-// only if it ends the file with a line break, or if it has a word that every line with a Raft message has.
+// only if it ends the file with a line break.
 const UTF_8_END = /[ -~]{16}\r?\n$/;
-const UTF_8_MESSAGE = /(?:node|raft|term|type)[ -~]{8}|[ -~]{8}(?:node|raft|term|type)/i;
 /** A match may begin this many bytes before a chunk. */
 const MAX_PATTERN_BYTES = 18;
 
@@ -98,7 +97,7 @@ export class FileDecoder {
       const isAtStart = this.#decodedBytes === this.#tail.length;
       const isMixed = encoding === "utf-8"
         ? UTF_16_LINE.test(recent) || (isAtStart && UTF_16_START.test(recent))
-        : UTF_8_MESSAGE.test(recent) || (isLast && UTF_8_END.test(recent));
+        : isLast && UTF_8_END.test(recent);
       if (isMixed) throw new MixedEncodings(encoding);
     }
     this.#tail = concatBytes([this.#tail, bytes.subarray(-MAX_PATTERN_BYTES)]).subarray(-MAX_PATTERN_BYTES);

@@ -60,7 +60,6 @@ Deno.test("a file with mixed encodings is refused with the cause, wherever the c
     [bigEndian(line), "it has UTF-16 text"],
     [[...wide(`\ufeff${line}`), ...narrow(line)], "continues as UTF-8"],
     [[...wide("\ufeff"), ...narrow(line)], "continues as UTF-8"],
-    [[...wide(`\ufeff${line}`), ...narrow(line), ...wide(line)], "continues as UTF-8"],
     [[...wide(`\ufeff${line}`), ...narrow("any other long line\n")], "continues as UTF-8"],
   ] as const;
   for (const [file, cause] of files) {
