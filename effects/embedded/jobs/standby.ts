@@ -65,7 +65,6 @@ import { diskError } from "../../base/disk/system_disk.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import { acquireLock, type LockProbe, openLockProbe } from "../../base/platform/lock_file.ts";
-import { usesFallbackLock } from "../../base/platform/fallback_lock.ts";
 import type { HeldLock } from "../../base/platform/open_lock.ts";
 import { isShortage } from "../../base/platform/shortage.ts";
 import { withoutWaitingForFiles } from "../../base/platform/spare_files.ts";
@@ -182,9 +181,7 @@ class Standby {
     const path = this.#path;
     const id = this.#lockFileId();
     if (id === undefined) return "unknown";
-    // The fallback of release 0.8.0 takes any open descriptor for a holder.
-    if (usesFallbackLock(path)) this.#closeProbe();
-    else if (this.#file !== undefined) this.#file.probe ??= openLockProbe(path);
+    if (this.#file !== undefined) this.#file.probe ??= openLockProbe(path);
     const rivals = needsSocket(path) ? await this.#rivals.probe() : [];
     if (hasLiveRival(rivals)) return "held";
     const lock = O.toUndefined(acquireLock(path, 0o600));

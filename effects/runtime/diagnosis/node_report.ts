@@ -45,9 +45,9 @@ export interface NodeReport {
   readonly members: readonly ReportedMember[];
   /** Oldest first. */
   readonly observations: readonly Observation[];
-  /** Absent if there are none, and before 0.7.0. */
+  /** Absent if there are none. */
   readonly remarks?: ReturnType<Journal["remarks"]>;
-  /** Absent if there are none, and before 0.8.0. */
+  /** Absent if there are none. */
   readonly dateJumps?: ReturnType<Journal["dateJumps"]>;
 }
 
