@@ -11,7 +11,7 @@ import { logObservation } from "../diagnosis/log_observation.ts";
 import { isStateOutdated } from "../storage/outdated_state.ts";
 import type { Identity, OpenStorage } from "../storage/storage.ts";
 import { ChangeRequests } from "./admin/change_requests.ts";
-import { ClusterGuard } from "./peers/admission.ts";
+import { PeerAdmission } from "./peers/admission.ts";
 import type { Start } from "./peers/local_state.ts";
 import { RecordUpdates } from "./peers/record_updates.ts";
 import { Applier } from "./replica/apply.ts";
@@ -93,7 +93,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
   readonly persistence: Persistence;
   readonly history: ChangeHistory<Command, Reply>;
   readonly applier: Applier<Command, Reply, Query, Answer>;
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly recordUpdates: RecordUpdates;
   readonly probes: PeerProbes;
   readonly disk: DiskWatch;
@@ -168,7 +168,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     if (isStateOutdated(stored, storage.found)) {
       applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
     }
-    const cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
+    const cluster = new PeerAdmission({ ...context, applier, network, persistence, rpc, start });
     this.cluster = cluster;
     const { managed } = abilities.machine;
     this.managed = managed;

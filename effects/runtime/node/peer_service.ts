@@ -7,7 +7,7 @@ import type { Bytes, NodeId, Proposal } from "../../../core/entry.ts";
 import { dateOf } from "../../base/clock/clock.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { ChangeRequests } from "./admin/change_requests.ts";
-import type { ClusterGuard } from "./peers/admission.ts";
+import type { PeerAdmission } from "./peers/admission.ts";
 import type { ApplyProgress } from "./replica/apply.ts";
 import type { ClientDirectory } from "./peers/client_directory.ts";
 import type { Connections } from "./leadership/connections.ts";
@@ -37,7 +37,7 @@ export interface PeerServiceParts extends NodeContext {
   readonly applier: ApplyProgress;
   readonly changeRequests: Pick<ChangeRequests, "serve">;
   readonly clients: ClientDirectory;
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly confirmation: Pick<Confirmation, "commitEntry">;
   readonly connections: Connections;
   readonly disk: DiskWatch;

@@ -5,14 +5,14 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { keepsLiveQuorum } from "../../../../core/forming/voters.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { MemberChanges } from "../contract/raft_node.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { SnapshotOffers } from "../replica/snapshot_offers.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { configurationAfter } from "./member_changes.ts";
 
 export interface LiveQuorumParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly offers: Pick<SnapshotOffers, "isStranded">;
   readonly probes: PeerProbes;
 }

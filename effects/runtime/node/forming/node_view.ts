@@ -8,7 +8,7 @@ import type { MemberView, View } from "../../../../core/forming/observation.ts";
 import type { Roster } from "../../../../core/forming/probe.ts";
 import { randomName } from "../../../base/random/random.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { StateReader } from "../peers/record_updates.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import { commandIn } from "../requests/change_history.ts";
@@ -30,7 +30,7 @@ export interface CommandReader extends StateReader {
 export const OPAQUE_COMMANDS: CommandReader = { isChange: () => true, countRequests: ({ length }) => length };
 
 export interface NodeViewParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly commands: CommandReader;
   readonly membership: Pick<Membership<unknown>, "isPromotable">;
   readonly network: PeerNetwork;

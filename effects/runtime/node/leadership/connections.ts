@@ -2,7 +2,7 @@
 // waiting for its timer (`core/early_election.ts`). A node on another transport, or without `fastFailover`, reports nothing.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { ConnectionWatcher } from "../../transport/abilities.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { Persistence } from "../state/persistence.ts";
@@ -10,7 +10,7 @@ import type { Reads } from "../requests/reads.ts";
 import type { Writes } from "../requests/writes.ts";
 
 interface ConnectionsParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly persistence: Persistence;
   readonly probes: PeerProbes;
   readonly reads: Reads;

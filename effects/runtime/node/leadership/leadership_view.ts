@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { isCalm } from "../../../../core/leadership/reach.ts";
 import type { ConnectedMember, LeadershipView, Leading, OtherVoter } from "../../../../core/leadership/view.ts";
 import type { Leader } from "../../../../core/node.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
@@ -18,7 +18,7 @@ import type { LeaderWork } from "./leader_work.ts";
 
 export interface ViewParts extends NodeContext {
   readonly applier: ApplyProgress;
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly delays: Delays;
   readonly disk: Pick<DiskWatch, "isExcused"> & { readonly directory: { readonly isLost: boolean } };
   readonly isLeaving: (id: NodeId) => boolean;

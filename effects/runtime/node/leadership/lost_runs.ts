@@ -7,13 +7,13 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { instantOf } from "../../../base/clock/clock.ts";
 import { type LostRunsReport, MIN_REPEATS, RECENT_MS, recoveryMsAfter, RETENTION_MS } from "../contract/job_status.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 export interface LostRunsParts extends NodeContext {
-  readonly cluster: Pick<ClusterGuard, "local" | "versionsOf">;
+  readonly cluster: Pick<PeerAdmission, "local" | "versionsOf">;
   readonly probes: Pick<PeerProbes, "aheadOf" | "peers" | "reportOf">;
 }
 

@@ -3,13 +3,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MoveReason } from "../../../../core/leadership/reasons.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { Move } from "../peers/peer_requests.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 interface MovesParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly rpc: PeerClient;
 }
 

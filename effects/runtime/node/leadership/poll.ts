@@ -9,13 +9,13 @@ import type { Poll, PollAnswer } from "../../../../core/leadership/view.ts";
 import { withAnySignal } from "../../../base/abortable.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { RequestOptions } from "../contract/raft_node.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 
 export interface PollParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly probes: PeerProbes;
   readonly rpc: PeerClient;
 }

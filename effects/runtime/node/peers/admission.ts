@@ -31,7 +31,7 @@ import { LocalState, type LocalStateParts } from "./local_state.ts";
 /** How long a former member is remembered after its last message. */
 const FORMER_CONTACT_MS = 60_000;
 
-interface ClusterGuardParts extends LocalStateParts {
+interface PeerAdmissionParts extends LocalStateParts {
   readonly network: PeerNetwork;
   readonly rpc: PeerClient;
 }
@@ -63,7 +63,7 @@ interface Contact {
 }
 
 /** Keeps a node within one cluster history and one cluster version. */
-export class ClusterGuard {
+export class PeerAdmission {
   readonly local: LocalState;
   readonly counters = { peersRefused: 0 };
   /** Set before the transport opens. */
@@ -74,7 +74,7 @@ export class ClusterGuard {
   machine: MachineDeclaration | undefined;
   /** Called when a connected peer has sent a new profile. */
   onProfileChanged = (): void => {};
-  readonly #parts: ClusterGuardParts;
+  readonly #parts: PeerAdmissionParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
   readonly #unsynced = new Set<NodeId>();
@@ -83,7 +83,7 @@ export class ClusterGuard {
   /** The highest first term of a restored peer that was reported to the reducer. */
   #highestEpoch = 0;
 
-  constructor(parts: ClusterGuardParts) {
+  constructor(parts: PeerAdmissionParts) {
     this.#parts = parts;
     parts.network.track(this.#contacts, this.#refusedTokens);
     this.local = new LocalState(parts);

@@ -5,14 +5,14 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import { reasonOf } from "../../../base/problem.ts";
-import type { ClusterGuard } from "./admission.ts";
+import type { PeerAdmission } from "./admission.ts";
 import { leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient } from "./peer_rpc.ts";
 import type { ClientAddresses, LeaderInfo } from "../contract/raft_node.ts";
 
 interface ClientDirectoryParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly network: PeerNetwork;
   readonly rpc: PeerClient;
 }

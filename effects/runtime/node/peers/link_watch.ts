@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { PROBE_INTERVAL_MS, unblockedTripMs } from "../../../../core/leadership/links.ts";
-import type { ClusterGuard } from "./admission.ts";
+import type { PeerAdmission } from "./admission.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerProbes } from "./peer_probes.ts";
@@ -11,7 +11,7 @@ import type { PeerClient } from "./peer_rpc.ts";
 import type { ProbeReport } from "./probe_report.ts";
 
 export interface LinkWatchParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
   readonly rpc: PeerClient;

@@ -20,7 +20,7 @@ import type { Peer } from "../../../../core/leadership/view.ts";
 import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../../base/clock/clock.ts";
 import { DateJumps } from "../../../base/clock/date_jumps.ts";
-import type { ClusterGuard } from "./admission.ts";
+import type { PeerAdmission } from "./admission.ts";
 import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
@@ -31,7 +31,7 @@ import { estimateDate, maxRoundTripToReplace } from "./clock_sample.ts";
 import { type ProbedPeer, unprobedPeer } from "./probed_peer.ts";
 
 interface PeerProbesParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly isLeaving: (id: NodeId) => boolean;
   readonly network: PeerNetwork;
   readonly pauses: Pick<PauseDetector, "latest" | "sinceLatestMs">;

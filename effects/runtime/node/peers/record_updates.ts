@@ -14,7 +14,7 @@ import { memberChange } from "../state/record_codec.ts";
 import { BASE_VERSION, supports } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { lacksFenceBase, MAX_COUNTED_TERM } from "../state/fences.ts";
-import type { ClusterGuard } from "./admission.ts";
+import type { PeerAdmission } from "./admission.ts";
 
 export interface StateReader {
   /** Whether this release can read the applied state. Unless the leader's can, the previous release stays admitted. */
@@ -24,7 +24,7 @@ export interface StateReader {
 }
 
 interface RecordUpdatesParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly commands: StateReader;
   /** The version to which this node raises the cluster, once every member supports it. */
   readonly maxVersion: number;

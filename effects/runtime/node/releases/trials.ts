@@ -17,7 +17,7 @@ import type { Codec } from "../../../machine/codec.ts";
 import type { MachineVersions } from "../../../machine/managed.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { checksum } from "../../../wire/checksum.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { LocalState } from "../peers/local_state.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
@@ -27,7 +27,7 @@ import { fieldNamesOf } from "../requests/next_fields.ts";
 import { hasAppliedEarlierTerms, leaderOf, type NodeContext } from "../state/engine.ts";
 
 export interface TrialsParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly network: Pick<PeerNetwork, "isConnected">;
   readonly versions: MachineVersions;
   readonly machine: { readonly codec: { readonly command: Codec<unknown> } };

@@ -10,7 +10,7 @@ import { decodeReport, encodeReport } from "../../../machine/marks/stored_marks.
 import { readEntryId, writeEntryId } from "../../../wire/entry.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { encode, type Writer } from "../../../wire/writer.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 
@@ -38,7 +38,7 @@ export const DONOR = { refused: 0, started: 1, sending: 2 } as const;
 export const REPAIR_TERM = 0;
 
 export interface PeerParts extends NodeContext {
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly network: PeerNetwork;
 }
 

@@ -18,7 +18,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import { UNACCEPTED_OFFERS } from "../../transport/unaccepted_offers.ts";
 import type { Durability } from "../../../machine/state_machine.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { ApplyProgress } from "./apply.ts";
@@ -26,7 +26,7 @@ import type { DiskWatch } from "./disk_space.ts";
 
 interface SnapshotOffersParts extends NodeContext {
   readonly applier: ApplyProgress;
-  readonly cluster: Pick<ClusterGuard, "hasConnected">;
+  readonly cluster: Pick<PeerAdmission, "hasConnected">;
   readonly disk: DiskWatch;
   readonly machine: { readonly durability?: Durability };
   readonly probes: PeerProbes;

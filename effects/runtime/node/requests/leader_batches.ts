@@ -2,7 +2,7 @@
 // describes the whole path of a write.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES, type Proposal } from "../../../../core/entry.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import type { AppendResult, NodeContext } from "../state/engine.ts";
 import type { ManagedMachine } from "../../../machine/managed.ts";
@@ -16,7 +16,7 @@ import { emptyIfUndecodable } from "./undecodable_commands.ts";
 export interface LeaderBatchesParts<Command, Reply> extends NodeContext {
   readonly releases: { holdsCommands(): boolean } | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
-  readonly cluster: ClusterGuard;
+  readonly cluster: PeerAdmission;
   readonly disk: Pick<DiskWatch, "directory" | "isDispensable" | "logFits" | "peerHasRoom" | "rationLog">;
   readonly stamping: Stamping;
 }

@@ -6,11 +6,11 @@ import { type Codec, typeOfCodec } from "../../../machine/codec.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { declaredNames } from "../../../machine/versions/known_fields.ts";
 import { hasUnknownField } from "../../../machine/versions/new_commands.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerAdmission } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 export interface NextFieldsParts extends Pick<NodeContext, "engine" | "settings"> {
-  readonly cluster: Pick<ClusterGuard, "machineOf" | "versionsOf">;
+  readonly cluster: Pick<PeerAdmission, "machineOf" | "versionsOf">;
 }
 
 /** The names travel in each handshake. */
