@@ -6,6 +6,7 @@ import { devNull } from "node:os";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { isMainThread } from "node:worker_threads";
+import { VERSION } from "../version.ts";
 import { mayReadEnvironment, mayRun } from "./permissions.ts";
 import {
   entryOf,
@@ -15,6 +16,12 @@ import {
   type WorkerModule,
   WorkerPort,
 } from "./worker_port.ts";
+
+/** @internal */
+export interface ProcessModule extends WorkerModule {
+  /** The entry point of the package that exports the module. */
+  readonly entryPoint: string;
+}
 
 /** With `--watch`, Node sends messages of its own on the same channel. */
 interface Envelope<Reply> {
@@ -52,15 +59,21 @@ function isSingleExecutable(): boolean {
   return Object(process.getBuiltinModule("node:sea")).isSea?.() ?? false;
 }
 
+/** What the child runs. Deno cannot run a file in its global npm cache by its path, but only by its package. */
+function mainModuleOf({ entryPoint, url }: ProcessModule, entry: URL): string {
+  if (entry.protocol !== "file:") return url;
+  const isInDenoCache = "Deno" in globalThis && entry.pathname.includes(`/@raftfold/raftfold/${VERSION}/dist/`);
+  return isInDenoCache ? `npm:@raftfold/raftfold@${VERSION}/${entryPoint}` : fileURLToPath(entry);
+}
+
 /** Like a `WorkerPort`. The listener's `failed` is called once the process has ended, for whatever reason. */
 export class WorkerProcess<Request extends object, Reply> {
   readonly #child: childProcess.ChildProcess;
 
-  constructor(module: WorkerModule, listener: WorkerListener<Reply>, env: Environment) {
+  constructor(module: ProcessModule, listener: WorkerListener<Reply>, env: Environment) {
     const entry = entryOf(module);
     if (entry === null) throw new Error(`the bundle has no ${module.name}.js`);
-    const path = entry.protocol === "file:" ? fileURLToPath(entry) : module.url;
-    const child = childProcess.fork(path, [flagOf(module)], {
+    const child = childProcess.fork(mainModuleOf(module, entry), [flagOf(module)], {
       env,
       // Bun would run the modules that a `bunfig.toml` in the working directory preloads.
       execArgv: "Bun" in globalThis ? [`--config=${devNull}`] : [],

@@ -5,8 +5,8 @@
  *
  * @module
  */
-import { serveIfWorker, type WorkerModule } from "../../../base/platform/worker_port.ts";
-import { serveIfChild } from "../../../base/platform/worker_process.ts";
+import { serveIfWorker } from "../../../base/platform/worker_port.ts";
+import { type ProcessModule, serveIfChild } from "../../../base/platform/worker_process.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import { localFailure, SqlError } from "../sql/errors.ts";
 import { Jobs } from "./jobs.ts";
@@ -24,7 +24,8 @@ export type JobReply =
   | { readonly type: "Corrupt" | "Failed"; readonly message: string };
 
 /** @internal */
-export const MACHINE_WORKER: WorkerModule = {
+export const MACHINE_WORKER: ProcessModule = {
+  entryPoint: "sqlite/worker",
   name: "machine_worker",
   url: import.meta.url,
   serveAt,
