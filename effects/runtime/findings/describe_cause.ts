@@ -90,8 +90,9 @@ function describeCrash(cause: CauseOf<"Crashed">): string {
 function describeRestart(cause: CauseOf<"Restarted">): string {
   const verb = cause.nodes.length === 1 ? "was" : "were";
   const upTo = cause.times !== undefined && cause.nodes.length > 1 ? " up to" : "";
-  const how = cause.isRolling ? "restarted one at a time" : "shut down gracefully and started again";
-  return `${capital(nodesInWords(cause.nodes))} ${verb} ${how}${upTo}${repeatCountSuffix(cause)}`;
+  const nodes = nodesInWords(cause.nodes);
+  const subject = cause.isRolling ? `In a rolling restart, ${nodes} ${verb} each` : `${capital(nodes)} ${verb}`;
+  return `${subject} shut down gracefully and started again${upTo}${repeatCountSuffix(cause)}`;
 }
 
 function describeMigration(nodes: readonly NodeId[], { phase, version }: Migrating): string {

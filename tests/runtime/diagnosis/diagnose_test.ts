@@ -219,7 +219,7 @@ const LONG: typeof SHORT = {
         await world.pass(5_000);
       }
     },
-    "Nodes 1, 2 and 3 were restarted one at a time from @ to @ \\(1\\d.\\d s\\)\\. Node \\d was elected at @.*\\.",
+    "In a rolling restart, nodes 1, 2 and 3 were each shut down gracefully and started again from @ to @ \\(1\\d.\\d s\\)\\. Node \\d was elected at @.*\\.",
   ],
   "a leadership transfer": [
     async (world, { follower, leader }) => {
