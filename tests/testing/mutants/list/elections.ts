@@ -38,7 +38,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A vote from an earlier term counts in the current term, so a leader can be elected without a " +
       "majority. A popular TinyKV solution has this bug, and the course's tests miss it.",
     detector: TWO_TERMS,
-    caughtAt: 1011,
+    caughtAt: 1_073,
     expected: ["Election Safety"],
   },
   {
@@ -211,7 +211,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description:
       "Voters prefer the longer log regardless of its last term, so a leader can lack committed entries (§5.4.1).",
     detector: THREE_TERMS,
-    caughtAt: 13_384,
+    caughtAt: 28_215,
     expected: ["Leader Completeness"],
   },
   {

@@ -39,7 +39,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "  return incoming;",
     description: "In a joint configuration, only the new majority has to acknowledge an entry (§6).",
     detector: TWO_LEAVE_TOGETHER,
-    caughtAt: 4176,
+    caughtAt: 4_583,
     expected: ["A commit has a majority of durable"],
   },
   {
@@ -85,7 +85,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A new leader serves reads before it has committed an entry of its term (§8), so reads can miss " +
       "acknowledged writes. etcd had this bug.",
     detector: A_READ,
-    caughtAt: 7403,
+    caughtAt: 12_780,
     expected: ["Reads are linearizable"],
   },
   {
@@ -102,7 +102,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A leader serves reads without confirming its leadership, so a partitioned leader returns stale " +
       "values. etcd and Consul did this by default for years, as Jepsen showed.",
     detector: A_READ,
-    caughtAt: 4468,
+    caughtAt: 7_092,
     expected: ["Reads are linearizable"],
   },
   {
@@ -113,7 +113,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "!confirmReads(after, from, leader.own.reads.confirmed + leader.own.reads.pending.length, replication)",
     description: "The response to an earlier heartbeat confirms a read that was requested later.",
     detector: TWO_READS,
-    caughtAt: 96_087,
+    caughtAt: 312_698,
     expected: ["Reads are linearizable"],
   },
   {
@@ -138,7 +138,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "After a restart, a leader numbers its reads from 1 again, so responses for earlier reads confirm " +
       "new ones. In etcd, a retried read reused its context (issue 20418).",
     detector: A_READ_AND_A_RESTART,
-    caughtAt: 90_459,
+    caughtAt: 102_219,
     expected: ["The reducer refuses nothing", "Reads are linearizable"],
   },
 
@@ -163,7 +163,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: "  const outgoing = incoming;",
     description: "In a joint configuration, a candidate is elected by the new majority alone (§6).",
     detector: A_LASTING_JOINT,
-    caughtAt: 101_756,
+    caughtAt: 250_536,
     expected: ["Election Safety"],
   },
   {

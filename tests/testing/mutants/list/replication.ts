@@ -71,7 +71,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: "  if (!log.knows(prev.index)) return",
     description: "A follower appends without comparing the term of the previous entry (§5.3).",
     detector: THREE_TERMS,
-    caughtAt: 8879,
+    caughtAt: 16_159,
     expected: ["Whole logs match"],
   },
   {
@@ -217,7 +217,7 @@ export const REPLICATION: readonly Mutant[] = [
       "yet. The replacements can even have the same index and term (ABA), which etcd had to rule out when it added " +
       "asynchronous writes.",
     detector: DISKS_BEHIND,
-    caughtAt: 8437,
+    caughtAt: 9_534,
     expected: ["What a node takes to be durable"],
   },
 
@@ -229,7 +229,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: "      after.stable = follower.stable;",
     description: "Entries that overwrite durable entries count as durable before they are written.",
     detector: DISKS_BEHIND,
-    caughtAt: 8432,
+    caughtAt: 9_526,
     expected: ["What a node takes to be durable"],
   },
   {
@@ -243,7 +243,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "An acknowledgement from an earlier term counts in the current term, so entries commit without a " +
       "majority. TinyKV's tests miss this bug.",
     detector: A_LATE_ACKNOWLEDGEMENT,
-    caughtAt: 672_011,
+    caughtAt: 874_906,
     expected: ["A commit has", "Leader Completeness", "What is committed stays"],
   },
   {
