@@ -196,7 +196,7 @@ table("adding and replacing", [
   ["a request for another cluster id", inNode(probed({ address: D, clusterId: "other" })), "Answer"],
   [
     "an older release is not added",
-    inNode(probed({ address: D, version: 9 }), { minVersion: 10 }),
+    inNode(probed({ address: D, version: 10 }), { minVersion: 11 }),
     `${HOLDS} ${OBJECTS}`,
     "Upgrade the node",
   ],
