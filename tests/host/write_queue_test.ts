@@ -19,7 +19,7 @@ Deno.test("merged writes fold to the same state, and release their messages in o
       .map((persist, i): Persist => ({ ...persist, then: [{ type: "TimeoutNow", from: 1, to: 2, term: i }] }));
     const storage = memoryHostStorage();
     const marks = { stored: "", current: () => "" };
-    const queue = new WriteQueue(storage, "", { text: "", isOwnStored: true, arrayFields: { areKept: true } }, marks, {
+    const queue = new WriteQueue(storage, "", { text: "", isOwnStored: true }, marks, {
       term: 0,
       vote: O.none,
       commit: 0,

@@ -42,7 +42,9 @@ export class LogFold {
   }
 
   /** Applies an event and returns the resulting steps. A state event has none. */
-  take({ at, happened, line, node: id }: NativeEvent<{ readonly kind: string }>): readonly LogStep[] {
+  take<What extends { readonly kind: string }>(
+    { at, happened, line, node: id }: NativeEvent<What>,
+  ): readonly LogStep[] {
     if (!isFolded(happened)) return [];
     if (happened.kind === "state") {
       this.#nodes.set(id, happened.state);

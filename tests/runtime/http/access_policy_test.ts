@@ -65,7 +65,10 @@ describe("AccessPolicy", () => {
   });
 
   it("takes a proxy for local only if it names a local client", () => {
-    const proxies = [["via", "1.1 gateway"], ["x-forwarded-proto", "http"], ["forwarded", "host=shop.example"]];
+    const proxies: [string, string][] = [["via", "1.1 gateway"], ["x-forwarded-proto", "http"], [
+      "forwarded",
+      "host=shop.example",
+    ]];
     for (const header of proxies) {
       assertEquals(statusOf("localhost", {}, [header]), 403, header[0]);
       assertEquals(statusOf("localhost", {}, [header, ["x-forwarded-for", "::1"]]), 200, header[0]);

@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
+import { PLAIN_MACHINE } from "../../../effects/machine/abilities.ts";
 import { decodeRequest, encodeRequest } from "../../../effects/runtime/node/peers/peer_codec.ts";
 import { decodeResponse, encodeResponse } from "../../../effects/runtime/node/peers/response_codec.ts";
 import type { PeerRequest, PeerResult } from "../../../effects/runtime/node/peers/peer_requests.ts";
@@ -105,6 +106,7 @@ Deno.test("a proposal that a later one has overtaken is rejected, not retried ou
     identity: { id: 1 },
     settings: { maxWaiting: 10, maxQueuedBytes: 1_000 },
     machine: {},
+    abilities: { machine: PLAIN_MACHINE },
     requests: { rejected, timeoutMs: 1_000 },
     rpc: { run: "0123456789abcdef" },
     cluster: { mayPropose: true, local: { loggedVersion: 10 } },

@@ -6,6 +6,7 @@ import { bootstrap } from "../../../../core/start.ts";
 import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
 import { silentLogger } from "../../../../effects/base/logging/logger.ts";
 import { Applier } from "../../../../effects/runtime/node/replica/apply.ts";
+import { abilitiesOf } from "../../../../effects/runtime/node/state/engine.ts";
 import { SystemState } from "../../../../effects/runtime/node/state/system_state.ts";
 import { encodeEnvelope } from "../../../../effects/runtime/session/envelope.ts";
 import { writeStamp } from "../../../../effects/runtime/session/stamp.ts";
@@ -32,11 +33,13 @@ describe("a timestamp that does not advance log time", () => {
       const machine = new StampCounter();
       const ignore = (): void => {};
       const node = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1]));
+      const storage = right(await memoryStorage().open());
       const applier = new Applier<number, number, null, number>({
         engine: { node, deliver: ignore, step: () => [], wake: ignore, stop: ignore },
         machine,
         system: new SystemState(),
-        storage: right(await memoryStorage().open()),
+        storage,
+        abilities: abilitiesOf(machine, storage),
         clock: new SimulatedClock(),
         logger: silentLogger,
         slowMs: Infinity,

@@ -5,7 +5,7 @@ import { bootstrap } from "../../../../core/start.ts";
 import { type Clock, systemClock } from "../../../../effects/base/clock/clock.ts";
 import { silentLogger } from "../../../../effects/base/logging/logger.ts";
 import { Applier } from "../../../../effects/runtime/node/replica/apply.ts";
-import type { Engine } from "../../../../effects/runtime/node/state/engine.ts";
+import { abilitiesOf, type Engine } from "../../../../effects/runtime/node/state/engine.ts";
 import { SystemState } from "../../../../effects/runtime/node/state/system_state.ts";
 import { encodeEnvelope } from "../../../../effects/runtime/session/envelope.ts";
 import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
@@ -66,6 +66,7 @@ async function applyBacklog(machine: Counter): Promise<void> {
   };
   const { promise, resolve } = Promise.withResolvers<void>();
   const applier = new Applier({
+    abilities: abilitiesOf(machine, storage),
     engine,
     machine,
     system: new SystemState(),

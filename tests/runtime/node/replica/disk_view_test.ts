@@ -3,6 +3,7 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { ofVoters } from "../../../../core/configuration.ts";
 import { DiskWatch } from "../../../../effects/runtime/node/replica/disk_space.ts";
+import { abilitiesOf } from "../../../../effects/runtime/node/state/engine.ts";
 import { table, WITH_LEARNERS } from "../../../core/leadership/views.ts";
 import { entry, follower } from "../../../core/nodes.ts";
 
@@ -31,6 +32,7 @@ class Parts {
     refresh: () => {},
   };
   storage = { space: () => this.own };
+  abilities = abilitiesOf(this.machine, this.storage as never);
 }
 
 type Change = (parts: Parts, watch: DiskWatch) => unknown;
