@@ -54,6 +54,7 @@ import "../kv/redis/request_parser_test.ts";
 import "../kv/redis/restricted_test.ts";
 import "../kv/redis/scripts_test.ts";
 import "../kv/redis/sized_reads_test.ts";
+import "../kv/redis/subscriber_counts_test.ts";
 import "../kv/redis/transactions_test.ts";
 import "../kv/serve/announced_addresses_test.ts";
 import "../kv/serve/client_limit_test.ts";

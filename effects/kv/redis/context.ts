@@ -17,6 +17,7 @@ import type { Client } from "./client_state.ts";
 import type { RespLimits } from "./limits.ts";
 import type { RespNode } from "./node_access.ts";
 import type { RespRequest } from "./request_parser.ts";
+import type { SubscriberCounts } from "./subscriber_counts.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 
 /** `INFO` fields by section name and field name. */
@@ -63,6 +64,7 @@ export interface ServerContext {
   readonly unread: UnreadReplies;
   readonly blocked: BlockedClients;
   readonly subscriptions: Subscriptions;
+  readonly subscriberCounts: SubscriberCounts;
   readonly clients: ReadonlyMap<number, Client>;
   readonly counters: RespCounters;
 }

@@ -30,6 +30,7 @@ import { DEFAULT_RESP_LIMITS } from "./limits.ts";
 import { type AcceptedSocket, type Listener, NodeListener } from "./listener.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
 import { closeGracefully, writeAll } from "./socket.ts";
+import { SubscriberCounts } from "./subscriber_counts.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import {
@@ -120,6 +121,7 @@ export class Acceptor implements RespServer {
     const { node, clientAddress = advertisedBy(node) } = options;
     const logger = watchedBy(node, options.logger ?? defaultLogger);
     const access = { node, clock, logger, clientAddress };
+    const subscriptions = new Subscriptions(node, logger);
     const backend = new Backend(access, limits, options.memoryBytes ?? Infinity);
     const unread = new UnreadReplies(limits.maxUnreadBytes, clock);
     const passwords = {
@@ -142,7 +144,8 @@ export class Acceptor implements RespServer {
       requests: new PendingRequests(limits.maxPendingBytes, clock),
       unread,
       blocked: new BlockedClients(access, backend, unread, passwords),
-      subscriptions: new Subscriptions(node, logger),
+      subscriptions,
+      subscriberCounts: new SubscriberCounts(node, subscriptions, clock, logger),
       clients: this.#clients,
       counters: newCounters(),
     };
@@ -176,6 +179,7 @@ export class Acceptor implements RespServer {
     await this.#accepting;
     while (this.#sessions.size > 0) await Promise.all(this.#sessions);
     this.#context.blocked.close();
+    this.#context.subscriberCounts.close();
     cancel();
   }
 

@@ -21,6 +21,7 @@ import type { SnapshotFile } from "../storage/storage.ts";
 import { QueryTimeout } from "./replica/query_gate.ts";
 import { ClientSession } from "./requests/client_session.ts";
 import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
+import type { Questions } from "./peers/questions.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import { Respite } from "./respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
@@ -61,6 +62,8 @@ export interface NodeInternals {
   readonly stateDefect: string | null;
   /** For the entry points that close or restart their node. */
   readonly forming: Pick<NodeForming, "delayMs" | "isFounding" | "outage" | "restarts" | "whyLeaderless">;
+  /** For a server that must ask all members about their own clients. */
+  readonly questions: Pick<Questions, "answerers" | "askAll">;
   /** Declares that this process has a job, and returns the record of its runs. */
   recordJob(): JobRecord;
   /** Resolves once the previous leader's run of the job has returned. */
@@ -113,6 +116,10 @@ export class NodeHandle<Command, Reply, Query, Answer>
 
   get forming(): Pick<NodeForming, "delayMs" | "isFounding" | "outage" | "restarts" | "whyLeaderless"> {
     return this.#parts.forming;
+  }
+
+  get questions(): Pick<Questions, "answerers" | "askAll"> {
+    return this.#parts.questions;
   }
 
   recordJob(): JobRecord {

@@ -28,6 +28,7 @@ import { Events } from "./state/events.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { type Marks, startMarks } from "./replica/marks.ts";
+import { Questions } from "./peers/questions.ts";
 import { Releases } from "./releases/releases.ts";
 import { supports } from "./state/cluster_versions.ts";
 import { EarlierRuns } from "./leadership/earlier_runs.ts";
@@ -120,6 +121,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
   readonly reads: Reads;
   readonly leaderWork: LeaderWork;
   readonly earlierRuns: EarlierRuns;
+  readonly questions: Questions;
   readonly job: JobRecord;
   readonly delays: Delays;
   readonly transfers: Transfers;
@@ -259,6 +261,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     // Client requests.
     const clients = new ClientDirectory({ ...context, cluster, network, rpc });
     this.clients = clients;
+    this.questions = new Questions({ ...context, cluster, network, rpc });
     const requests = new Requests({ ...context, clients });
     this.requests = requests;
     const arrivals = new Arrivals(() => this.arrivalAt(time.best()), tickMs);
@@ -392,6 +395,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       job,
       leaderWork,
       moves,
+      questions: this.questions,
       snapshots,
       stamping,
       writes,

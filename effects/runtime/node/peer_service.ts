@@ -27,6 +27,7 @@ import { encodeResponse } from "./peers/response_codec.ts";
 import type { PeerRequest, ProbeResponse } from "./peers/peer_requests.ts";
 import type { ProbeReport } from "./peers/probe_report.ts";
 import { SeenRequests } from "./peers/peer_rpc.ts";
+import type { Questions } from "./peers/questions.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
 import type { ReadIndexResult, ReadRounds } from "./requests/read_rounds.ts";
 import type { AnyMachineSnapshots } from "./replica/snapshots.ts";
@@ -49,6 +50,7 @@ export interface PeerServiceParts extends NodeContext {
   readonly moves: Moves;
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
+  readonly questions: Pick<Questions, "answer">;
   readonly readRounds: ReadRounds;
   readonly releases: { readonly isRehearsing: boolean } | undefined;
   readonly snapshots: Pick<AnyMachineSnapshots, "room">;
@@ -132,6 +134,8 @@ export class PeerService {
         return encodeResponse(request.type, E.right(this.#dateResponse()));
       case "Probe":
         return encodeResponse(request.type, E.right({ ...this.#dateResponse(), report: this.#report() }));
+      case "Question":
+        return encodeResponse(request.type, this.#parts.questions.answer(request.question));
       case "ResetTime":
         return encodeResponse(request.type, await stamping.reset());
       case "Clients":

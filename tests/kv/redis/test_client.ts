@@ -12,6 +12,7 @@ import { type Client, newClient } from "../../../effects/kv/redis/client_state.t
 import { type InfoSections, newCounters, type ServerContext } from "../../../effects/kv/redis/context.ts";
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../../../effects/kv/redis/limits.ts";
 import { RequestHandler, type Waiting } from "../../../effects/kv/redis/request_handler.ts";
+import { SubscriberCounts } from "../../../effects/kv/redis/subscriber_counts.ts";
 import { Subscriptions } from "../../../effects/kv/redis/subscriptions.ts";
 import type { Clock } from "../../../effects/base/clock/clock.ts";
 import { type LogFields, type Logger, silentLogger } from "../../../effects/base/logging/logger.ts";
@@ -59,6 +60,7 @@ export class TestClient {
     const access = { ...options, node: this.node, clock: this.clock };
     const backend = new Backend(access, limits, Infinity);
     const unread = new UnreadReplies(limits.maxUnreadBytes, this.clock);
+    const subscriptions = new Subscriptions(this.node, silentLogger);
     this.server = {
       node: this.node,
       limits,
@@ -74,7 +76,8 @@ export class TestClient {
       requests: new PendingRequests(limits.maxPendingBytes, this.clock),
       unread,
       blocked: new BlockedClients(access, backend, unread, { token: password }),
-      subscriptions: new Subscriptions(this.node, silentLogger),
+      subscriptions,
+      subscriberCounts: new SubscriberCounts(this.node, subscriptions, this.clock, silentLogger),
       clients,
       counters: newCounters(),
     };

@@ -136,6 +136,7 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
     { type: "ReadPoint", witness: { id: 2, term: 7 } },
     { type: "AdvanceTime", time: 1_700_000_000_000 },
     { type: "SpeedTest", bytes: 5_000 },
+    { type: "Question", question: Uint8Array.of(1, 2) },
     { type: "IgnoreLeader", term: 7 },
     { type: "Probe" },
     { type: "ResetTime" },
@@ -168,6 +169,7 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
     roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: paused }));
   }
   roundTrips("SpeedTest", E.right(5_000));
+  roundTrips("Question", E.right(Uint8Array.of(3, 4)));
   roundTrips("Date", E.right({ date: 3, durableIndex: 2 }));
   roundTrips("Propose", E.right({ index: 3, term: 2 }));
   roundTrips("ReadPoint", E.right({ index: 3, time: 1_700_000_000_000 }));

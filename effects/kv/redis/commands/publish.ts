@@ -1,9 +1,12 @@
 // Subscription commands and PUBSUB. There are no shards, so `SPUBLISH` and `PUBLISH` reach the same clients.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
-import { matchesGlob } from "../../engine/glob.ts";
 import { bulk, error, integer, list, NIL, NOTHING, type RespReply, text } from "../../engine/reply.ts";
-import { respond } from "../action.ts";
+import { asLatin1 } from "../../engine/words.ts";
+import { runAlone } from "../action.ts";
 import type { Client, TopicKind } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
@@ -19,18 +22,12 @@ export const UNSUBSCRIBE: CommandSpec = unsubscribeCommand("unsubscribe", "chann
 export const PUNSUBSCRIBE: CommandSpec = unsubscribeCommand("punsubscribe", "pattern");
 export const SUNSUBSCRIBE: CommandSpec = unsubscribeCommand("sunsubscribe", "shard");
 
-/** Reports only the clients of this node. */
 export const PUBSUB: CommandSpec = container(
-  { name: "pubsub", summary: "Inspects the subscriptions on this node", since: "2.8.0", group: "pubsub" },
+  { name: "pubsub", summary: "Inspects the subscriptions of all nodes", since: "2.8.0", group: "pubsub" },
   [
     subcommand("channels", "Returns the channels that have subscribers", [PATTERN], channelsOf("channel")),
     subcommand("numsub", "Returns how many subscribers channels have", [CHANNEL], countsOf("channel")),
-    subcommand(
-      "numpat",
-      "Returns how many patterns have subscribers",
-      [],
-      (_, { server }) => integer(server.subscriptions.names("pattern").length),
-    ),
+    subcommand("numpat", "Returns how many patterns have subscribers", [], countPatterns),
     subcommand("shardchannels", "Returns the shard channels that have subscribers", [PATTERN], channelsOf("shard")),
     subcommand("shardnumsub", "Returns how many subscribers shard channels have", [CHANNEL], countsOf("shard")),
   ],
@@ -94,18 +91,26 @@ function subscriptionCommand(
   };
 }
 
-type Reply = (request: RespRequest, context: CommandContext) => RespReply;
+type Reply = (request: RespRequest, context: CommandContext) => Promise<Either<RespReply, RespReply>>;
 
 function channelsOf(kind: TopicKind): Reply {
-  return ([, , pattern], { server }) => {
-    const names = server.subscriptions.names(kind);
-    return list((pattern === undefined ? names : names.filter((name) => matchesGlob(pattern, name))).map(bulk));
-  };
+  return async ([, , ...patterns], { server }) =>
+    pipe(
+      await server.subscriberCounts.count(kind, "matching", patterns.slice(0, 1)),
+      E.map((counts) => list([...counts.values()].map(({ name }) => bulk(name)))),
+    );
 }
 
 function countsOf(kind: TopicKind): Reply {
-  return ([, , ...names], { server }) =>
-    list(names.flatMap((name) => [bulk(name), integer(server.subscriptions.countOf(kind, name))]));
+  return async ([, , ...names], { server }) =>
+    pipe(
+      await server.subscriberCounts.count(kind, "named", names),
+      E.map((counts) => list(names.flatMap((name) => [bulk(name), integer(counts.get(asLatin1(name))?.count ?? 0)]))),
+    );
+}
+
+async function countPatterns(_: RespRequest, { server }: CommandContext): ReturnType<Reply> {
+  return pipe(await server.subscriberCounts.count("pattern", "matching", []), E.map(({ size }) => integer(size)));
 }
 
 function subcommand(name: string, summary: string, args: readonly Argument[], reply: Reply): CommandSpec {
@@ -119,6 +124,6 @@ function subcommand(name: string, summary: string, args: readonly Argument[], re
     group: "pubsub",
     complexity: "O(N)",
     arguments: args.map((argument) => ({ ...argument, optional: true, multiple: isList })),
-    interpret: (request, context) => respond(reply(request, context)),
+    interpret: (request, context) => runAlone(() => reply(request, context).then(E.toUnion)),
   };
 }

@@ -34,13 +34,16 @@ const OPCODES = {
   SpeedTest: 14,
   IgnoreLeader: 15,
   Move: 16,
+  Question: 17,
 } as const;
 
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */
 export const WRITER = new Writer();
 
 export function encodeRequest({ run, counter }: RequestId, request: PeerRequest): Bytes {
-  const writer = request.type === "Propose" || request.type === "SpeedTest" ? new Writer() : WRITER;
+  const writer = request.type === "Propose" || request.type === "SpeedTest" || request.type === "Question"
+    ? new Writer()
+    : WRITER;
   writer.reset();
   writer.string(run);
   writer.varint(counter);
@@ -87,6 +90,9 @@ function writeFields(writer: Writer, request: PeerRequest): void {
     case "Moved":
       writer.varint(request.id);
       writer.string(request.address);
+      break;
+    case "Question":
+      writer.bytes(request.question);
       break;
     case "Profile":
       writer.string(request.profile);
@@ -139,6 +145,8 @@ function readRequest(reader: Reader): PeerRequest {
       return { type: "Date" };
     case OPCODES.ForcedMembers:
       return { type: "Members", changes: { ...readChanges(reader), force: true } };
+    case OPCODES.Question:
+      return { type: "Question", question: reader.bytes().slice() };
     case OPCODES.Profile:
       return { type: "Profile", profile: reader.string() };
     case OPCODES.Clients:

@@ -2,7 +2,7 @@
 // to the leader. `peer_codec.ts` encodes them, and `peer_rpc.ts` sends them.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
+import type { Bytes, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Tagged } from "../../../../core/message.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { ClientAddresses, MemberChanges, WhyRejected } from "../contract/raft_node.ts";
@@ -94,7 +94,13 @@ export interface ProfileRequest extends Tagged<"Profile"> {
   readonly profile: string;
 }
 
+/** Asks the servers of any node about something that only they know (`questions.ts`). */
+export interface QuestionRequest extends Tagged<"Question"> {
+  readonly question: Bytes;
+}
+
 export type PeerRequest =
+  | QuestionRequest
   | ProposeRequest
   | ReadRequest
   | AdvanceTimeRequest
@@ -132,6 +138,7 @@ export interface PeerResponses {
   readonly ResetTime: EntryId;
   readonly Clients: null;
   readonly Profile: null;
+  readonly Question: Bytes;
 }
 
 /** The response to a request of type `T`, or why the request was rejected. */

@@ -2,7 +2,7 @@
 // whose meaning depends on the request, and for a probe a report.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import type { Bytes, EntryId } from "../../../../core/entry.ts";
+import { type Bytes, type EntryId, NO_BYTES } from "../../../../core/entry.ts";
 import { Enumeration } from "../../../wire/enumeration.ts";
 import { REJECT_REASON_CODES } from "../../../wire/names.ts";
 import { Writer } from "../../../wire/writer.ts";
@@ -15,8 +15,8 @@ import { decodeWith, WRITER } from "./peer_codec.ts";
 const REJECTED = 0;
 const SUCCEEDED = 1;
 
-/** On the wire, every successful response is two integers and an optional report. */
-type WireResponse = readonly [number, number, ProbeReport?];
+/** On the wire, every successful response is two integers and an optional report. An answer's length is the first. */
+type WireResponse = readonly [number, number, ProbeReport?, Bytes?];
 
 interface ResponseCodec<A> {
   readonly encode: (response: A) => WireResponse;
@@ -53,6 +53,10 @@ const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<Peer
   ResetTime: POSITION,
   Clients: NOTHING,
   Profile: NOTHING,
+  Question: {
+    encode: (answer) => [answer.length, 0, undefined, answer],
+    decode: ([, , , answer = NO_BYTES]) => answer,
+  },
 };
 
 const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection", {
@@ -75,17 +79,18 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
 });
 
 export function encodeResponse<T extends PeerRequest["type"]>(type: T, response: PeerResult<T>): Bytes {
-  const writer = type === "SpeedTest" ? new Writer() : WRITER;
+  const writer = type === "SpeedTest" || type === "Question" ? new Writer() : WRITER;
   writer.reset();
   if (E.isLeft(response)) {
     writer.u8(REJECTED);
     REASONS.write(writer, response.left);
   } else {
-    const [first, second, report] = RESPONSE_CODECS[type].encode(response.right);
+    const [first, second, report, answer] = RESPONSE_CODECS[type].encode(response.right);
     writer.u8(SUCCEEDED);
     writer.varint(first);
     writer.varint(second);
     if (report !== undefined) writeProbeReport(writer, report);
+    if (answer !== undefined) writer.raw(answer);
     if (type === "SpeedTest") writer.raw(new Uint8Array(first));
   }
   return writer.copy();
@@ -97,8 +102,9 @@ export function decodeResponse<T extends PeerRequest["type"]>(type: T, bytes: By
     const first = reader.varint();
     const second = reader.varint();
     if (type === "SpeedTest") reader.raw(first);
+    const answer = type === "Question" ? reader.raw(first).slice() : undefined;
     return E.right(
-      RESPONSE_CODECS[type].decode([first, second, reader.rest > 0 ? readProbeReport(reader) : undefined]),
+      RESPONSE_CODECS[type].decode([first, second, reader.rest > 0 ? readProbeReport(reader) : undefined, answer]),
     );
   });
 }

@@ -43,6 +43,8 @@ export const FEATURE_VERSIONS = {
   storedDigests: 11,
   /** A later base of the fences replaces the recorded one. */
   risingFenceBase: 11,
+  /** The request `Question`. A peer that supports this version gets it in any cluster. */
+  questions: 11,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
