@@ -4,7 +4,6 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Clock, dateOf } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { ProposeError, RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import type { Questions } from "../../runtime/node/peers/questions.ts";
 import type { ErrorReply } from "../engine/reply.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { ScriptLog } from "../machine/events.ts";
@@ -21,12 +20,6 @@ export type RespNode =
   & {
     /** The cluster's time in Unix milliseconds. Default: the server's clock. */
     now?(): number;
-    /**
-     * Without it, `PUBSUB` counts only the clients of its own server.
-     *
-     * @internal
-     */
-    readonly questions?: Pick<Questions, "answerers" | "askAll">;
   };
 
 export interface NodeAccess {

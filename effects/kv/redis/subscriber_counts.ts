@@ -7,6 +7,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
+import { NodeHandle, type NodeInternals } from "../../runtime/node/api.ts";
 import { Reader } from "../../wire/reader.ts";
 import { encode } from "../../wire/writer.ts";
 import { matchesGlob } from "../engine/glob.ts";
@@ -27,11 +28,13 @@ const NO_MAJORITY = error("CLUSTERDOWN cannot count the subscribers, because no 
 const TOO_LARGE = error("ERR the names are too many to send between the nodes; ask for fewer");
 
 export class SubscriberCounts {
-  readonly #questions: RespNode["questions"];
+  readonly #questions: NodeInternals["questions"] | undefined;
   readonly #subscriptions: Subscriptions;
   readonly #logger: Logger;
 
-  constructor({ questions }: RespNode, subscriptions: Subscriptions, clock: Clock, logger: Logger) {
+  constructor(node: RespNode, subscriptions: Subscriptions, clock: Clock, logger: Logger) {
+    // A program's own stand-in for a node cannot reach the peers.
+    const questions = node instanceof NodeHandle ? node.questions : undefined;
     this.#questions = questions;
     this.#subscriptions = subscriptions;
     this.#logger = limitRepeats(logger, { clock, everyMs: 60_000 });
