@@ -39,7 +39,7 @@ describe("a timestamp that does not advance log time", () => {
         machine,
         system: new SystemState(),
         storage,
-        abilities: abilitiesOf(machine, storage),
+        abilities: abilitiesOf({}, storage),
         clock: new SimulatedClock(),
         logger: silentLogger,
         slowMs: Infinity,

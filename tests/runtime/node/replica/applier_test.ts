@@ -66,7 +66,7 @@ async function applyBacklog(machine: Counter): Promise<void> {
   };
   const { promise, resolve } = Promise.withResolvers<void>();
   const applier = new Applier({
-    abilities: abilitiesOf(machine, storage),
+    abilities: abilitiesOf({}, storage),
     engine,
     machine,
     system: new SystemState(),
