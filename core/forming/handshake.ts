@@ -152,7 +152,7 @@ export interface MachineDeclaration {
   readonly hasFailed: boolean;
   /** The applied index of that failure. */
   readonly failedAt?: number;
-  /** Whether its rehearsal of `migrate` has passed. A node of 0.16.0 makes none, and omits the field. */
+  /** Whether its rehearsal of `migrate` has passed. */
   readonly hasPassed?: boolean;
   /** The names of the fields of its newest commands, until the switch. Without them, any name may be one. */
   readonly fields?: readonly string[];

@@ -259,11 +259,11 @@ export class Releases {
     return { versions: versions.all, inForce: versions.inForce, declared, unproven, joining };
   }
 
-  /** A member of 0.16.0 makes no rehearsal. For one that has not connected, its last declaration counts. */
+  /** For a member that has not connected, its last declaration counts. */
   #hasPassed(id: NodeId): boolean {
     const { cluster, identity } = this.#parts;
     if (id === identity.id) return this.#trials.hasPassed;
-    return (cluster.machineOf(id) ?? cluster.local.metadata.peers.get(id))?.hasPassed ?? true;
+    return (cluster.machineOf(id) ?? cluster.local.metadata.peers.get(id))?.hasPassed === true;
   }
 
   get #plan(): LeaderPlan {
