@@ -38,7 +38,9 @@ online(
     )));
     await clock.advance(3_000);
     const sent: (string | null)[] = [];
-    const original = globalThis.fetch;
+    const original = { fetch: globalThis.fetch, createHttpClient: Deno.createHttpClient };
+    // Behind a proxy, a request first needs a client for the peer's address, which the tests may not reach.
+    Deno.createHttpClient = () => original.createHttpClient({});
     globalThis.fetch = (_, init) => {
       sent.push(new Headers(init?.headers).get("authorization"));
       return Promise.resolve(new Response(null, { status: 401 }));
@@ -56,7 +58,8 @@ online(
         await nodeHandler({ ...common, readToken: () => readToken }, routes).service.overview();
       }
     } finally {
-      globalThis.fetch = original;
+      globalThis.fetch = original.fetch;
+      Deno.createHttpClient = original.createHttpClient;
       await clock.waitFor(Promise.all(nodes.map((node) => node.close())));
     }
     assertEquals(sent, [statusToken("full"), statusToken("full"), "reader"].map((token) => `Bearer ${token}`));
