@@ -1,4 +1,4 @@
-// Keeps elections live during membership changes, with the option `exchangeCommit`.
+// Keeps elections live during membership changes.
 //
 // A configuration takes effect when it is applied, so nodes disagree about the voters until all have learned that a
 // change is committed. Normally the leader reports that. Without a leader, the node with the longest log can block
@@ -8,18 +8,25 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { isConfChange, isWhole, type NodeId } from "./entry.ts";
+import { answersStaleLeaders } from "./etcd_quirks.ts";
 import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import type { CommitNotice } from "./message.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";
+import type { Options } from "./options.ts";
 import type { Effect } from "./outbox.ts";
 import { becomeFollower } from "./roles.ts";
 import { send } from "./send.ts";
 
+/** False only in the replay of an earlier release, or of etcd. Those have both kinds of silence. */
+export function exchangesCommits(options: Options): boolean {
+  return answersStaleLeaders(options) || options.exchangeCommit === true;
+}
+
 /** The notice for a candidate whose log is behind. None if the node can be expected to win an election itself. */
 export function noticeForRefused(node: Node, candidate: NodeId): Option<Effect> {
   const { applied, configuration, id, log, options } = node;
-  if (options.exchangeCommit !== true || node.role === "leader") return O.none;
+  if (!exchangesCommits(options) || node.role === "leader") return O.none;
   if (candidate === id || node.term === 0) return O.none; // no correct sender asks these
   const isChanging = log.slice(Math.max(applied + 1, log.first), log.lastIndex).some(isConfChange);
   return isChanging || !isVoter(configuration, id) ? O.some(commitNotice(node, candidate)) : O.none;

@@ -4,7 +4,8 @@
 // - Stalls: situations without progress, which raftfold shared up to 0.4.0.
 // - Trust: etcd acts on some messages that no correct peer sends, and so did raftfold up to 0.8.0.
 // - Reads: with a single voter, etcd confirms a read that may be stale, and so did raftfold up to 0.16.0.
-// - Silence: by default, etcd does not answer a leader of an older term, and neither did raftfold up to 0.17.0.
+// - Silence: by default, etcd does not answer a leader of an older term, or tell a refused candidate of a commit.
+//   Up to 0.17.0, raftfold did so only with certain options.
 //
 // The reducer corrects them for every host, so these are not public options. Only the readers of recordings from those
 // implementations set them, because a replay must take exactly the recorded steps. Each quirk implies the later ones.
@@ -18,7 +19,7 @@ export interface ReplayOptions extends Options {
   readonly etcdTrust?: boolean;
   /** Whether a leader confirms every read at once if there is a single voter. Default: false. */
   readonly etcdReads?: boolean;
-  /** Whether the node ignores a leader of an older term unless `checkQuorum` or `preVote` is on. Default: false. */
+  /** Whether the node needs options to answer a leader of an older term, and to exchange commits. Default: false. */
   readonly etcdSilence?: boolean;
 }
 

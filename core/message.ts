@@ -101,7 +101,7 @@ export interface InstallSnapshot extends Header, Tagged<"InstallSnapshot"> {
 export interface TimeoutNow extends Header, Tagged<"TimeoutNow"> {}
 
 /**
- * Voter ↔ candidate, with the option `exchangeCommit`: the end of the sender's committed log. It lets the receiver
+ * Voter ↔ candidate: the end of the sender's committed log. It lets the receiver
  * apply a membership change although there is no leader.
  */
 export interface CommitNotice extends Header, Tagged<"CommitNotice"> {

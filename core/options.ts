@@ -81,8 +81,8 @@ export interface Options {
    */
   readonly autoTransfer?: boolean;
   /**
-   * Whether a node that refuses a candidate during a membership change exchanges commit positions with it. Without
-   * this, losing the leader during a change can leave no node that is able to win an election. Default: false.
+   * Has no effect, except in the replay of a release up to 0.17.0. A node that refuses a candidate during a membership
+   * change now always exchanges commit positions with it. Default: false.
    */
   readonly exchangeCommit?: boolean;
   /**

@@ -76,7 +76,7 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
   members: {
     purpose: "Nodes are removed and added again, one at a time.",
     bounds: { terms: 2, proposals: 0, changes: 1, crashes: 1, inFlight: 1 },
-    states: 3_311_765,
+    states: 12_350_766,
   },
   joint: {
     purpose: "A voter is replaced by another node, through a joint configuration.",
@@ -90,12 +90,12 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
       inFlight: 1,
       alphabet: voterSwaps(1, 2, 3),
     },
-    states: 208_857,
+    states: 647_971,
   },
   learners: {
     purpose: "With the default options, one node is removed while another becomes a learner.",
     bounds: { terms: 2, timeouts: 2, proposals: 0, changes: 1, inFlight: 1, alphabet: [demotionWithRemoval(2, 3)] },
-    states: 166_603,
+    states: 170_659,
   },
   snapshots: {
     purpose: "Logs are compacted, and nodes are brought up to date by snapshots.",

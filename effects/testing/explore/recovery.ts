@@ -6,8 +6,7 @@
 //
 // The bounded search runs out of terms, so this check runs one fixed schedule instead. Each node that hears no leader gets
 // three turns to campaign, most up-to-date log first, and messages arrive in order. The hosts do only what the contract in
-// docs/reference/reducer.md requires. Corrupt nodes stay corrupt, and lost entries stay lost. Membership changes are live
-// only with the option `exchangeCommit` (docs/reference/reducer.md#membership-changes).
+// docs/reference/reducer.md requires. Corrupt nodes stay corrupt, and lost entries stay lost.
 //
 // `tests/core/properties/progress.ts` checks the same with real timeouts, from the last state of each random schedule.
 import { isVoter } from "../../../core/configuration.ts";

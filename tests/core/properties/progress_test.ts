@@ -1,7 +1,7 @@
 // Checks progress from every state of random schedules. The other property tests check it from their last state.
 import { assertEquals, assertThrows } from "@std/assert";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
+import { withEtcdSilence, withEtcdStalls } from "../../../core/etcd_quirks.ts";
 import { type Change, type ConfChange, NODE_OPTIONS } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
 import { Violation } from "./check.ts";
@@ -30,8 +30,9 @@ describe("With the rules of a running node, a healthy quorum serves after healin
   const changes = [{ type: "addNode", id: 2 }, { type: "removeNode", id: 1 }] as const;
 
   /** Node 1 is replaced by node 2 while clients write. After `rounds` rounds, its messages are lost. */
-  function replace(exchangeCommit: boolean, rounds: number, then: readonly Action[]): void {
-    run({ ...PLAIN, voters: 1, spare: 1, options: { ...NODE_OPTIONS, exchangeCommit } }, [
+  function replace(isCurrent: boolean, rounds: number, then: readonly Action[]): void {
+    const options = { ...NODE_OPTIONS, exchangeCommit: false };
+    run({ ...PLAIN, voters: 1, spare: 1, options: isCurrent ? options : withEtcdSilence(options) }, [
       { type: "campaign", node: 1 },
       { ...round, rounds: 5 },
       { type: "proposeConfChange", node: 1, change: { transition: "auto", changes, context: NO_BYTES } },
@@ -89,7 +90,7 @@ describe("With the rules of a running node, a healthy quorum serves after healin
     assertProgress(world);
   });
 
-  it("but not without the option exchangeCommit", () => {
+  it("but not in a release up to 0.17.0 without the option exchangeCommit", () => {
     assertThrows(() => replace(false, 12, []), Violation, PROGRESS);
   });
 });

@@ -26,8 +26,8 @@ export function budget(runs: number, few?: number): Budget {
 export function run(setup: Setup, actions: readonly Action[], further: readonly Check[] = []): World {
   const world = new World(setup, [...further, ...allChecks()]);
   for (const action of actions) world.act(action);
-  // With etcd's rules, a membership change can end in a deadlock. `progress_test.ts` shows it.
-  if (!setup.options.exchangeCommit && actions.some(({ type }) => type === "proposeConfChange")) return world;
+  // Without this option, a host must stop a removed leader. The hosts of the model checker do, but these do not.
+  if (!setup.options.stepDownOnRemoval && actions.some(({ type }) => type === "proposeConfChange")) return world;
   assertProgress(world, trialsOfTurn(actions.length));
   return world;
 }

@@ -21,7 +21,7 @@ const SMALL: readonly { readonly bounds: Bounds; readonly states: number }[] = [
   { bounds: { terms: 1, proposals: 0, reads: 1, inFlight: 1 }, states: 1_374 },
   { bounds: { terms: 1, proposals: 0, reads: 1, forwarding: true, inFlight: 1 }, states: 2_797 },
   { bounds: { terms: 2, proposals: 0, transfers: 1, inFlight: 1 }, states: 46_196 },
-  { bounds: { nodes: 2, spares: 1, proposals: 0, changes: 1 }, states: 6_901 },
+  { bounds: { nodes: 2, spares: 1, proposals: 0, changes: 1 }, states: 25_928 },
   { bounds: { nodes: 2, terms: 1, crashes: 1, delayedWrites: true, delayedApplies: true }, states: 6_208 },
   {
     bounds: { terms: 1, timeouts: 2, proposals: 0, options: { preVote: true, checkQuorum: true }, inFlight: 1 },

@@ -34,6 +34,14 @@ for (const [name, [bounds, failure]] of Object.entries(STALLS)) {
   });
 }
 
+landingTest("with the default options, the cluster recovers if its leader removes itself", async () => {
+  const alphabet = [{ transition: "auto", changes: [{ type: "removeNode", id: 2 }], context: NO_BYTES }] as const;
+  const bounds: Bounds = { ...ONE_CHANGE, nodes: 2, terms: 2, timeouts: 2, proposals: 1, alphabet };
+  const options = { ...DEFAULT_OPTIONS, electionTick: 2 };
+  assertMatch(await failureOf({ ...bounds, options: withEtcdSilence(options) }), /no node can be elected/);
+  assertEquals(await failureOf({ ...bounds, options }), "none");
+});
+
 // The release tier explores the whole preset with today's reducer.
 landingTest("the recovery check finds the learner that stays behind if a stale leader gets no answer", async () => {
   const options = withEtcdSilence({ ...DEFAULT_OPTIONS, electionTick: 2 });

@@ -252,7 +252,7 @@ export const LEADERSHIP: readonly Mutant[] = [
       "By default, a node ignores a leader of an older term, so a learner with a higher term never rejoins. " +
       "etcd-io/raft does this.",
     detector: { by: "model checker", bounds: PRESETS.learners.bounds, recovery: true, limit: 100_000 },
-    caughtAt: 25_954,
+    caughtAt: 27_788,
     expected: ["The cluster can always make progress"],
   },
   {
