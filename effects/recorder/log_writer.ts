@@ -8,7 +8,7 @@ import type { NodeId } from "../../core/entry.ts";
 import { withoutQuirks } from "../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Options } from "../../core/options.ts";
 import { bootstrap } from "../../core/start.ts";
-import { shellOf } from "../json/shell_marks.ts";
+import { shellOf } from "../json/shell_tags.ts";
 import { anyNumber } from "../json/values.ts";
 import type { Disruption, StatedDisruption } from "./disruption.ts";
 import { versionFor } from "./version.ts";

@@ -2,7 +2,7 @@
 // recorder, numbers the line, and has a CRC-32 of the whole line. With it, `replay` can find the lines inside any
 // logger's output, and knows which are missing or damaged. docs/maintainers/layouts.md defines the format.
 import { parseJson } from "../base/parse_json.ts";
-import { isShell } from "../json/shell_marks.ts";
+import { isShell } from "../json/shell_tags.ts";
 import { isObject } from "../json/struct.ts";
 import { tableChecksum } from "../wire/checksum.ts";
 import { orNull } from "../base/or_null.ts";

@@ -29,7 +29,7 @@ export class Numbering {
   }
 
   /** Returns the next line with its marker. */
-  mark(json: string, isHeader: boolean = this.#number === 0): string {
+  number(json: string, isHeader: boolean = this.#number === 0): string {
     const line = withMarker({ id: this.id, number: this.#number + 1 }, json);
     this.#number++;
     this.#bytes = isHeader ? 0 : this.#bytes + line.length + 1;
@@ -43,7 +43,7 @@ export class Numbering {
    */
   repeat(encode: () => string): string | null {
     try {
-      return this.mark(encode(), true);
+      return this.number(encode(), true);
     } catch (error) {
       if (!isInstance(error, RangeError)) throw error;
       this.#repeatBytes *= STATE_FACTOR;

@@ -79,7 +79,7 @@ export function recordWith(
   const nodes = new Map<NodeId, Node>();
   const lines: string[] = [];
   const emit = write ?? ((line: string): void => void lines.push(line));
-  const add = (json: string): void => emit(numbering?.mark(json) ?? json);
+  const add = (json: string): void => emit(numbering?.number(json) ?? json);
 
   /** Once an invalid argument has had an effect, any state may hold values that cannot be encoded. */
   let areStatesValid = true;

@@ -6,7 +6,7 @@ import { LogFold } from "../../effects/logs/fold/log_fold.ts";
 import { LogSummary } from "../../effects/logs/report/log_summary.ts";
 import { checkLog, foldLog, recordLog } from "../../effects/logs/public.ts";
 import { LogReader } from "../../effects/logs/native/log_reader.ts";
-import { markShell } from "../../effects/json/shell_marks.ts";
+import { tagShell } from "../../effects/json/shell_tags.ts";
 import { left, right } from "../support/either.ts";
 import { emptyNode } from "./processes.ts";
 
@@ -176,7 +176,7 @@ Deno.test("terms and indexes may be quoted", () => {
 Deno.test("a shell's numbered lines are complete as an indented array", () => {
   const log = recordLog({ numbered: true });
   const node = emptyNode(1);
-  log.step({ ...node, options: markShell({ ...node.options }, "startHost") }, { type: "Campaign" });
+  log.step({ ...node, options: tagShell({ ...node.options }, "startHost") }, { type: "Campaign" });
   const array = JSON.stringify(log.lines.map((line) => JSON.parse(line)), null, 2);
   assertStringIncludes(array, '"host": "startHost"');
   assertEquals(right(checkLog(array)).verdict, "passed");

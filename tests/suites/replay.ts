@@ -85,7 +85,7 @@ import "../logs/translate_test.ts";
 import "../logs/work/growth_test.ts";
 import "../recorder/malformed_test.ts";
 import "../recorder/record_test.ts";
-import "../recorder/shell_marks_test.ts";
+import "../recorder/shell_tags_test.ts";
 import "../recording/checksum_test.ts";
 import "../recording/golden_test.ts";
 import "../recording/hash_test.ts";

@@ -4,7 +4,7 @@
 // The general causes blame a Raft implementation or a host, such as "the vote is not persisted". A shell's user has
 // written neither, only a network, a storage and a state machine. So each cause is translated into the part of theirs
 // that could have had the same effect, or dropped if there is none.
-import type { Shell } from "../../json/shell_marks.ts";
+import type { Shell } from "../../json/shell_tags.ts";
 import type { Diagnosis } from "../diagnosis.ts";
 
 /** What the user has supplied, as the manual calls it. */

@@ -8,7 +8,7 @@ import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import type { Shell } from "../../json/shell_marks.ts";
+import type { Shell } from "../../json/shell_tags.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { many } from "../../describe/describe.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";

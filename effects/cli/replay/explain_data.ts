@@ -1,6 +1,6 @@
 // How `explain` describes the commands in a log, which are only bytes to Raft. It knows RaftKV's commands, and the user can
 // pass a module with `--data` for others. `wordsFor…` return the options that the debugger's explanations take.
-import { shellOf } from "../../json/shell_marks.ts";
+import { shellOf } from "../../json/shell_tags.ts";
 import { describeCommand, type KeyOptions, nodeCommandWords, type Timeline } from "../../debugger/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { reasonOf } from "../../base/problem.ts";

@@ -6,7 +6,7 @@ import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import { idsOf } from "../../host/pure_host.ts";
 import { hasSameMembers } from "../../logs/mod.ts";
-import { markOf } from "./mark.ts";
+import { relativeIndexOf } from "./relative_index.ts";
 import type { Crash, Disk } from "./disk_model.ts";
 import type { Losses, Recovery } from "./recovery.ts";
 
@@ -28,12 +28,12 @@ export function recoveryOf(crash: Crash, state: Node): Recovery {
   return {
     unwritten,
     snapshotAge: hasSnapshot ? snapshots.length - 1 - position : null,
-    base: markOf(state.log.snapshot.index, {
+    base: relativeIndexOf(state.log.snapshot.index, {
       snapshot,
       memory: node.log.snapshot.index,
       disk: disk.log.snapshot.index,
     }),
-    applied: markOf(state.applied, { snapshot, applied: node.applied, handed }),
+    applied: relativeIndexOf(state.applied, { snapshot, applied: node.applied, handed }),
     commit: recoveredCommit(disk, state),
     ...Object.keys(losses).length > 0 && { losses },
   };
@@ -61,7 +61,10 @@ function bestDisk(disks: readonly Disk[], state: Node): number {
 
 function hardStateLosses(disk: Disk, { term, vote }: Node): Losses {
   if (term < disk.term) {
-    return { term: markOf(term, { zero: 0, entry: disk.log.last.term, stored: disk.term }), vote: O.toNullable(vote) };
+    return {
+      term: relativeIndexOf(term, { zero: 0, entry: disk.log.last.term, stored: disk.term }),
+      vote: O.toNullable(vote),
+    };
   }
   return term === disk.term && O.isSome(disk.vote) && !sameId(vote, disk.vote) ? { vote: O.toNullable(vote) } : {};
 }
@@ -76,7 +79,7 @@ function logLosses(disk: Disk, { log }: Node, snapshot: number): Losses {
   if (revivedIndex !== null) return { revived: revivedIndex > stored.lastIndex ? "tail" : "all" };
   if (log.lastIndex >= stored.lastIndex) return {};
   if (replaced !== null && log.lastIndex < stored.snapshot.index) return { revived: "all" };
-  return { end: markOf(log.lastIndex, { snapshot, commit, last: stored.lastIndex }) };
+  return { end: relativeIndexOf(log.lastIndex, { snapshot, commit, last: stored.lastIndex }) };
 }
 
 /** The first entry of the restarted `log` that a leader had replaced before the crash, or null. */

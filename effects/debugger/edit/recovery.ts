@@ -3,7 +3,7 @@
 // The recorded state cannot be used there, because the node has stored other things. A restart from a correct disk would
 // fix the host's mistake. So a `Recovery` describes a restart by how it differs from the disk of the unedited run, and
 // `recover` applies that difference to the disk of the edited run. Indexes differ between the runs, so each is stored as a
-// `Mark`: an offset from a named index, such as "two after the snapshot".
+// `RelativeIndex`: an offset from a named index, such as "two after the snapshot".
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
@@ -12,7 +12,7 @@ import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { start } from "../../../core/start.ts";
-import { indexAt, type Mark } from "./mark.ts";
+import { indexAt, type RelativeIndex } from "./relative_index.ts";
 import type { Crash, Disk } from "./disk_model.ts";
 
 /**
@@ -26,9 +26,9 @@ export interface Recovery {
   /** The number of newer snapshots than the one from which the node starts. Null if it starts from none. */
   readonly snapshotAge: number | null;
   /** Where the log begins. */
-  readonly base: Mark<"snapshot" | "memory" | "disk">;
+  readonly base: RelativeIndex<"snapshot" | "memory" | "disk">;
   /** The applied index. "handed" names the last index that was passed to the state machine. */
-  readonly applied: Mark<"snapshot" | "applied" | "handed">;
+  readonly applied: RelativeIndex<"snapshot" | "applied" | "handed">;
   /** Whether the commit index is the last one written, the last one synced, or older than both. */
   readonly commit: "latest" | "synced" | "lost";
   readonly losses?: Losses;
@@ -41,11 +41,11 @@ export interface Recovery {
  */
 export interface Losses {
   readonly everything?: true;
-  readonly term?: Mark<"zero" | "entry" | "stored">;
+  readonly term?: RelativeIndex<"zero" | "entry" | "stored">;
   /** The vote in place of the stored one. */
   readonly vote?: NodeId | null;
   /** Where the log ends. */
-  readonly end?: Mark<"snapshot" | "commit" | "last">;
+  readonly end?: RelativeIndex<"snapshot" | "commit" | "last">;
   /** Which replaced entries are back: all of them, or those beyond the end of the new ones. */
   readonly revived?: "all" | "tail";
   /** The configuration in place of the one at the applied index. */
@@ -88,7 +88,7 @@ export function recover(crash: Crash, recovery: Recovery, recorded: Node): Node 
   return E.isRight(started) ? started.right[0] : recorded;
 }
 
-/** Converts the marks to indexes, and keeps them in a possible order: stored base <= base <= applied <= last. */
+/** Resolves the relative indexes, and keeps them in a possible order: stored base <= base <= applied <= last. */
 function recoveredIndexes(
   { handed, node }: Crash,
   recovery: Recovery,

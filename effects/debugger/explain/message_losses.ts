@@ -2,7 +2,7 @@
 // that says what happened to them, and each group lists the steps that sent or ignored its messages.
 import { many, whyIgnored } from "../../describe/describe.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../timeline/timeline.ts";
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { stepsWhere } from "../timeline/index/steps.ts";
 import { ignoredIn, sentIn } from "../timeline/index/step_contents.ts";
@@ -15,7 +15,7 @@ const MAX_LISTED_LINKS = 8;
 export function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   const lost = new Map<string, number[]>();
   const down = new Map<string, number[]>();
-  for (const number of stepsWhere(timeline, { marks: MARKS.lost })) {
+  for (const number of stepsWhere(timeline, { flags: STEP_FLAGS.lost })) {
     for (const { fate, from: node, ignored, message, to } of sentIn(timeline.step(number))) {
       if (message.type === "Persisted" || to === node || ignored !== undefined) continue;
       if (fate === "lost") pushTo(lost, `from node ${node} to node ${to} never arrived`, number);

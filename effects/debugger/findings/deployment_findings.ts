@@ -3,7 +3,7 @@
 // A shell drives the reducer correctly, so a gap in its steps points at the deployment: the network drops large messages,
 // the storage never completes a write, the state machine blocks, or two processes share an id. A "symptom" is a general
 // finding, such as slow writes, that one of these causes may explain.
-import { type Shell, shellOf } from "../../json/shell_marks.ts";
+import { type Shell, shellOf } from "../../json/shell_tags.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import {
   describeDiagnosis,

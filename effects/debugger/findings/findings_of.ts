@@ -13,7 +13,7 @@ import { countUpTo } from "../../base/collections/binary_search.ts";
 import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { hasTicks, lastStepUpTo, stepsWhere, timeAt } from "../timeline/index/steps.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../timeline/timeline.ts";
 import { findingOfDuplicateId, withDeploymentFindings } from "./deployment_findings.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts } from "./network_facts.ts";
@@ -95,7 +95,7 @@ export function nextStepsOf(timeline: Timeline, findings: readonly Finding[]): r
 /** Looks up the voters at a time. That replays steps, so it is done once for each period without a change. */
 function votersByTime(timeline: Timeline): (at: number) => readonly NodeId[] {
   const runStarts = timeline.runs.map(({ first }) => first);
-  const changes = [...runStarts, ...stepsWhere(timeline, { marks: MARKS.configuration })].sort((a, b) => a - b);
+  const changes = [...runStarts, ...stepsWhere(timeline, { flags: STEP_FLAGS.configuration })].sort((a, b) => a - b);
   const votersByStep = new Map<number, readonly NodeId[]>();
   return (at) => {
     const nextChange = changes.at(countUpTo(changes.length, (i) => changes[i], lastStepUpTo(timeline, at)));

@@ -1,7 +1,7 @@
 // Reconstructs from recordings when each node was a member of the cluster.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Span } from "../../runtime/diagnosis/span.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 import { timeAt } from "../timeline/index/steps.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
@@ -31,7 +31,7 @@ function* configurationsIn(timeline: Timeline): Iterable<{ readonly at: number; 
   let highestApplied: number | null = null;
   for (let step = 1; step <= timeline.length; step++) {
     const isRunStart = runStarts.has(step);
-    const changesConfiguration = (timeline.columns.marks[step - 1] & MARKS.configuration) !== 0;
+    const changesConfiguration = (timeline.columns.flags[step - 1] & STEP_FLAGS.configuration) !== 0;
     if (!isRunStart && !changesConfiguration) continue;
     const { applied, configuration: { members } } = timeline.after(step);
     // A step that applies a change does not count its entry as applied yet, so it outranks a restart at the same index.

@@ -3,7 +3,7 @@
 // While the log is checked, `run_parts.ts` collects each node's states and inputs. This file chooses and names the nodes, and
 // `log_records.ts` writes their parts as the records that a recorder would have written.
 import type { NodeId } from "../../../core/entry.ts";
-import { markShell } from "../../json/shell_marks.ts";
+import { tagShell } from "../../json/shell_tags.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { OrderedPlace, PlacedRecord } from "../../recording/mod.ts";
 import type { Node } from "../../recorder/mod.ts";
@@ -130,13 +130,13 @@ function placeInLog({ report, story }: CheckedLog, line: number): OrderedPlace {
   return { file: place.file, at: place.line, unit: "line" };
 }
 
-/** Marks every state with the log's shell. Only a header names the shell, and a restart may have just a state line. */
+/** Tags every state with the log's shell. Only a header names the shell, and a restart may have just a state line. */
 function withShell(parts: readonly RunPart[], { groups }: LogStory): readonly RunPart[] {
   const shell = groups.map(({ result }) => result.shell).find((name) => name !== undefined);
   if (shell === undefined) return parts;
   return parts.map((part) => ({
     ...part,
-    node: { ...part.node, options: markShell({ ...part.node.options }, shell) },
+    node: { ...part.node, options: tagShell({ ...part.node.options }, shell) },
   }));
 }
 

@@ -1,4 +1,4 @@
-// The last stage of building a timeline: derives its columns, uptimes and marks from the tracks and the order of their steps.
+// The last stage of building a timeline: derives its columns, uptimes and flags from the tracks and the order of their steps.
 // `t` is the index of a track, and `position` is a step's position in the timeline, which is its number minus 1.
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";

@@ -1,9 +1,9 @@
-// Derives a timeline's columns, which have one value for each step, and marks the steps whose messages were lost. Steps
+// Derives a timeline's columns, which have one value for each step, and flags the steps whose messages were lost. Steps
 // are numbered from 1, so the values of step `n` are at position `n - 1`.
 import type { NodeId } from "../../../core/entry.ts";
 import type { NodeUptime } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
-import { MARKS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
+import { STEP_FLAGS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
 import type { Track } from "./track.ts";
 
 interface MergedTracks {
@@ -20,7 +20,7 @@ export function columnsOf({ ordered, timed, tracks, uptime }: MergedTracks, node
   const node = new Uint16Array(length);
   const message = new Uint8Array(length);
   const role = new Uint8Array(length);
-  const marks = new Uint8Array(length);
+  const flags = new Uint8Array(length);
   const term = new Float64Array(length);
   const commit = new Float64Array(length);
   const positions = tracks.map((track) => nodes.indexOf(track.node));
@@ -30,17 +30,17 @@ export function columnsOf({ ordered, timed, tracks, uptime }: MergedTracks, node
     node[i] = positions[ordered.track[i]];
     message[i] = track.tags.at(local);
     role[i] = track.roles.at(local);
-    marks[i] = track.marks.at(local);
+    flags[i] = track.flags.at(local);
     term[i] = track.terms.at(local);
     commit[i] = track.commits.at(local);
   }
-  for (const number of ordered.late) marks[number - 1] |= MARKS.late;
+  for (const number of ordered.late) flags[number - 1] |= STEP_FLAGS.late;
   for (const numbers of ordered.fates.duplicates.values()) {
-    for (const number of numbers) marks[number - 1] |= MARKS.late;
+    for (const number of numbers) flags[number - 1] |= STEP_FLAGS.late;
   }
-  markLost(marks, ordered, tracks, uptime);
+  flagLost(flags, ordered, tracks, uptime);
   const at = timed ? ordered.at : new Float64Array(length).fill(NaN);
-  return { node, message, cause: ordered.cause, at, role, term, commit, marks };
+  return { node, message, cause: ordered.cause, at, role, term, commit, flags };
 }
 
 /** Builds the columns that diagnosis needs. */
@@ -63,14 +63,14 @@ export function evidenceOf(
   return { from, unapplied, unappliedKib, messages: { sent, to, received, waits, superseded } };
 }
 
-/** Marks the steps that sent a message known not to have been received. */
-function markLost(marks: Uint8Array, { fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
+/** Flags the steps that sent a message known not to have been received. */
+function flagLost(flags: Uint8Array, { fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
   for (const [t, { node, receivers }] of tracks.entries()) {
     for (let i = 0; i < receivers.length; i++) {
       const message = fates.bases[t] + i;
       const isAccountedFor = fates.received[message] !== 0 || fates.superseded[message] === 1;
       if (isAccountedFor || uptime.fateOfUnreceived(node, receivers.at(i), message) === "unknown") continue;
-      marks[fates.sent[message] - 1] |= MARKS.lost;
+      flags[fates.sent[message] - 1] |= STEP_FLAGS.lost;
     }
   }
 }

@@ -1,7 +1,7 @@
 // Finds the messages that may still have been in flight when their receiver's recording ended. They are not lost.
 import type { NodeId } from "../../../core/entry.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
-import { shellOf } from "../../json/shell_marks.ts";
+import { shellOf } from "../../json/shell_tags.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { StepOrder } from "./order.ts";
 import type { Track } from "./track.ts";

@@ -6,7 +6,7 @@ import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { LogStory } from "../../logs/mod.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import { describeMessage } from "../../describe/describe.ts";
-import { MARKS, type Timeline, type TimelineColumns, type TimelineRun, type TimelineStep } from "./timeline.ts";
+import { STEP_FLAGS, type Timeline, type TimelineColumns, type TimelineRun, type TimelineStep } from "./timeline.ts";
 import { describeStatus, type KnownState, nodeOf, UNKNOWN_STATE } from "./logged_state.ts";
 import { StepBuilder } from "./logged_steps.ts";
 import type { LoggedStep } from "./logged_senders.ts";
@@ -109,16 +109,16 @@ function columnsOf(table: StepTable): TimelineColumns {
     role: Uint8Array.from(steps, ({ known }) => ROLES.indexOf(known.role)),
     term: Float64Array.from(steps, ({ known }) => known.term),
     commit: Float64Array.from(steps, ({ known }) => known.commit),
-    marks: Uint8Array.from(steps, (step) => marksOf(step, table.knownBefore(step))),
+    flags: Uint8Array.from(steps, (step) => flagsOf(step, table.knownBefore(step))),
   };
 }
 
-function marksOf({ known: after, message }: LoggedStep, before: KnownState): number {
-  let marks = 0;
-  if (before.role !== after.role || before.term !== after.term) marks |= MARKS.role;
-  if (after.commit > before.commit) marks |= MARKS.commit;
-  if (message.type === "InstallSnapshot") marks |= MARKS.snapshot;
-  return marks;
+function flagsOf({ known: after, message }: LoggedStep, before: KnownState): number {
+  let flags = 0;
+  if (before.role !== after.role || before.term !== after.term) flags |= STEP_FLAGS.role;
+  if (after.commit > before.commit) flags |= STEP_FLAGS.commit;
+  if (message.type === "InstallSnapshot") flags |= STEP_FLAGS.snapshot;
+  return flags;
 }
 
 /** The step numbers by file and line. */

@@ -177,8 +177,8 @@ export interface TimelineColumns {
   readonly term: Float64Array;
   /** The commit index after the step. */
   readonly commit: Float64Array;
-  /** A bit set of {@linkcode MARKS}. */
-  readonly marks: Uint8Array;
+  /** A bit set of {@linkcode STEP_FLAGS}. */
+  readonly flags: Uint8Array;
 }
 
 /** Additional columns for diagnosis. Do not modify the arrays. */
@@ -208,7 +208,7 @@ export interface SentMessages {
 }
 
 /** Bit flags for notable events in a step. */
-export const MARKS = {
+export const STEP_FLAGS = {
   /** Role, term or leader changed. */
   role: 1,
   /** The commit index advanced. */

@@ -15,7 +15,7 @@ import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../../../core/message_origin.ts";
 import type { RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
-import { shellOf } from "../../json/shell_marks.ts";
+import { shellOf } from "../../json/shell_tags.ts";
 import { Repetitions } from "./withheld.ts";
 import {
   type GrowableBytes,
@@ -25,7 +25,7 @@ import {
   type GrowableWords,
   growableWords,
 } from "./growable_array.ts";
-import { marksOf } from "./step_marks.ts";
+import { flagsOf } from "./step_flags.ts";
 import type { TrackRun } from "./track_run.ts";
 
 /** The message key of a step whose input came from the host. */
@@ -53,7 +53,7 @@ const STEP_COLUMNS = [
   "unappliedKib",
   "tags",
   "roles",
-  "marks",
+  "flags",
   "terms",
   "commits",
   "times",
@@ -77,8 +77,8 @@ export class Track {
   readonly tags: GrowableBytes = growableBytes();
   /** The role after each step: 0 follower, 1 pre-candidate, 2 candidate, 3 leader. */
   readonly roles: GrowableBytes = growableBytes();
-  /** For each step, a bit set of {@linkcode MARKS}. */
-  readonly marks: GrowableBytes = growableBytes();
+  /** For each step, a bit set of {@linkcode STEP_FLAGS}. */
+  readonly flags: GrowableBytes = growableBytes();
   /** The term after each step. */
   readonly terms: GrowableNumbers = growableNumbers();
   /** The commit index after each step. */
@@ -159,7 +159,7 @@ export class Track {
     this.unappliedKib.push(unappliedKibOf(after));
     this.tags.push(MESSAGE_TYPES.code(message.type));
     this.roles.push(ROLE_NAMES.code(after.role));
-    this.marks.push(marksOf(before, message, after, outbox));
+    this.flags.push(flagsOf(before, message, after, outbox));
     this.terms.push(after.term);
     this.commits.push(after.commit);
     this.times.push(ms);

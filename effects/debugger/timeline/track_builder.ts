@@ -2,7 +2,7 @@
 // end, and where the recording has gaps.
 import * as O from "fp-ts/lib/Option.js";
 import type { Node } from "../../../core/node.ts";
-import { markShell } from "../../json/shell_marks.ts";
+import { tagShell } from "../../json/shell_tags.ts";
 import { type Difference, Disagreement, type PlacedRecord, Replayer, type SegmentRecord } from "../../recording/mod.ts";
 import { entriesWithHashes, withHashes } from "../../wire/payload.ts";
 import type { MessageKeys } from "../../wire/message_keys.ts";
@@ -80,7 +80,7 @@ export class TrackBuilder {
     const segment = this.#segment;
     this.#track ??= new Track(node.id, this.#keys, this.#options.keepEvery ?? KEEP_EVERY);
     this.#isInRun = true;
-    if (isOfStartNode(segment, node)) markShell(node.options, "startNode");
+    if (isOfStartNode(segment, node)) tagShell(node.options, "startNode");
     // Since format 1.2, each step has a time of its own.
     const isExact = (segment?.version.minor ?? 0) >= 2;
     this.#track.begin({

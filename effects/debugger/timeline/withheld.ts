@@ -6,7 +6,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { isProbe } from "../../../core/host/catch_up.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Shell } from "../../json/shell_marks.ts";
+import type { Shell } from "../../json/shell_tags.ts";
 
 /** Follows the messages that one node sends. */
 export class Repetitions {

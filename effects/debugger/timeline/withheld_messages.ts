@@ -1,7 +1,7 @@
 // Keeps the messages that a host has withheld on purpose from being reported as lost. The result is written to the column
 // `superseded`, which has 1 for each message that needs no arrival of its own.
 import { pushTo } from "../../base/collections/push_to.ts";
-import { shellOf } from "../../json/shell_marks.ts";
+import { shellOf } from "../../json/shell_tags.ts";
 import type { NodeUptime } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
 import type { Track } from "./track.ts";

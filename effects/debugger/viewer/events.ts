@@ -9,7 +9,7 @@ import { ROLE_NAMES } from "../../wire/names.ts";
 import { leadersOf } from "../timeline/index/leaders.ts";
 import { roleChangesOf, type TakeoverRequest, takeoverRequestAt } from "../timeline/index/role_changes.ts";
 import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../timeline/timeline.ts";
 import { type EventKind, OFFSETS, type OrderedEvent, singleEvent, type TimelineEvent } from "./timeline_event.ts";
 import { dropsIn } from "./forked_view.ts";
 import { eventsOfDisruptions, eventsOfRuns } from "./outage_events.ts";
@@ -26,7 +26,7 @@ export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
     ...eventsOfRepeatedCampaigns(timeline),
     ...eventsOfDrops(timeline),
     ...eventsOfLeaders(timeline),
-    ...eventsOfMarks(timeline),
+    ...eventsOfFlags(timeline),
     ...eventsOfOverwrites(timeline),
   ].sort((a, b) => a.position - b.position);
   const { at } = timeline.columns;
@@ -106,20 +106,20 @@ function describeTakeover(purpose: TakeoverRequest["purpose"] | undefined, node:
   return purpose === "nomination" ? `lost its quorum and nominates node ${node}` : `asks node ${node} to take over`;
 }
 
-function* eventsOfMarks(timeline: Timeline): Generator<OrderedEvent> {
-  for (const [mark, kind, describe] of MARKED_EVENTS) {
-    for (const number of stepsWhere(timeline, { marks: mark })) {
+function* eventsOfFlags(timeline: Timeline): Generator<OrderedEvent> {
+  for (const [flag, kind, describe] of FLAGGED_EVENTS) {
+    for (const number of stepsWhere(timeline, { flags: flag })) {
       if (kind === "members" && !changesMembers(timeline, number)) continue;
       yield singleEvent(kind, number, describe(nodeAt(timeline, number)));
     }
   }
 }
 
-const MARKED_EVENTS: readonly (readonly [mark: number, kind: EventKind, describe: (node: NodeId) => string])[] = [
-  [MARKS.fault, "refusals", (node) => `Node ${node} refuses an input`],
-  [MARKS.rejected, "refusals", (node) => `Node ${node} rejects a request`],
-  [MARKS.configuration, "members", (node) => `Members change on node ${node}`],
-  [MARKS.snapshot, "snapshots", (node) => `Snapshot on node ${node}`],
+const FLAGGED_EVENTS: readonly (readonly [flag: number, kind: EventKind, describe: (node: NodeId) => string])[] = [
+  [STEP_FLAGS.fault, "refusals", (node) => `Node ${node} refuses an input`],
+  [STEP_FLAGS.rejected, "refusals", (node) => `Node ${node} rejects a request`],
+  [STEP_FLAGS.configuration, "members", (node) => `Members change on node ${node}`],
+  [STEP_FLAGS.snapshot, "snapshots", (node) => `Snapshot on node ${node}`],
 ];
 
 /** A leader overwrites a follower's entries with the first append that changes its log, so later ones need no replay. */

@@ -4,13 +4,13 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { ForkedStep, ForkedTimeline } from "../edit/fork_timeline.ts";
 import {
-  MARKS,
+  STEP_FLAGS,
   type Timeline,
   type TimelineColumns,
   type TimelineRun,
   type TimelineStep,
 } from "../timeline/timeline.ts";
-import { marksOf } from "../timeline/step_marks.ts";
+import { flagsOf } from "../timeline/step_flags.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { restartedStates } from "../timeline/index/disruptions.ts";
@@ -142,7 +142,7 @@ export class ForkedView implements Timeline {
       role: copyPrefix(columns.role, new Uint8Array(length), at),
       term: copyPrefix(columns.term, new Float64Array(length), at),
       commit: copyPrefix(columns.commit, new Float64Array(length), at),
-      marks: copyPrefix(columns.marks, new Uint8Array(length), at),
+      flags: copyPrefix(columns.flags, new Uint8Array(length), at),
     };
     this.#steps.forEach(({ after, before, message, node, outbox, recorded }, i) => {
       const to = at + i;
@@ -155,7 +155,7 @@ export class ForkedView implements Timeline {
       result.term[to] = after.term;
       result.commit[to] = after.commit;
       const losesMessage = this.#deliveries.sentIn(to + 1).some(({ fate }) => fate === "lost");
-      result.marks[to] = marksOf(before, message, after, outbox) | (losesMessage ? MARKS.lost : 0);
+      result.flags[to] = flagsOf(before, message, after, outbox) | (losesMessage ? STEP_FLAGS.lost : 0);
     });
     return result;
   }

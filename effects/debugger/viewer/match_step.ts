@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import { typeAt } from "../timeline/index/steps.ts";
 import { TICKETED_TYPES } from "../timeline/index/step_contents.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../timeline/timeline.ts";
 import type { Query } from "./query.ts";
 
 const TYPES_WITH_INDEX: ReadonlySet<string | undefined> = new Set([
@@ -19,7 +19,7 @@ export function matchesQuery(timeline: Timeline, query: Query, number: number): 
   const at = number - 1;
   if (query.message !== null && columns.message[at] !== query.message) return false;
   if (query.node !== null && nodes[columns.node[at]] !== query.node) return false;
-  if (query.marks !== 0 && (marksAt(columns, at) & query.marks) === 0) return false;
+  if (query.flags !== 0 && (flagsAt(columns, at) & query.flags) === 0) return false;
   if (query.term !== null && columns.term[at] !== query.term) return false;
   if (query.ticket !== null && !involvesTicket(timeline, number, query.ticket)) return false;
   return query.index === null || touchesIndex(timeline, number, query.index);
@@ -30,7 +30,7 @@ function involvesTicket(timeline: Timeline, number: number, ticket: number): boo
   const { columns } = timeline;
   const isRequest = TICKETED_TYPES.some((type) => type === typeAt(timeline, number));
   // Skip other steps, because inspecting one requires a replay.
-  if (!isRequest && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
+  if (!isRequest && (columns.flags[number - 1] & STEP_FLAGS.rejected) === 0) return false;
   const { message, outbox } = timeline.step(number);
   if ("ticket" in message && message.ticket === ticket) return true;
   return outbox.some((effect) =>
@@ -38,16 +38,16 @@ function involvesTicket(timeline: Timeline, number: number, ticket: number): boo
   );
 }
 
-/** Clears the late mark on self-addressed messages, where reordering is harmless. */
-function marksAt({ cause, marks, node }: Timeline["columns"], at: number): number {
+/** Clears the late flag on self-addressed messages, where reordering is harmless. */
+function flagsAt({ cause, flags, node }: Timeline["columns"], at: number): number {
   const isSelfAddressed = cause[at] > 0 && node[cause[at] - 1] === node[at];
-  return isSelfAddressed ? marks[at] & ~MARKS.late : marks[at];
+  return isSelfAddressed ? flags[at] & ~STEP_FLAGS.late : flags[at];
 }
 
 /** Inspects only steps that commit or can carry entries, because inspecting one requires a replay. */
 function touchesIndex(timeline: Timeline, number: number, index: number): boolean {
   const { columns } = timeline;
-  const commits = (columns.marks[number - 1] & MARKS.commit) !== 0;
+  const commits = (columns.flags[number - 1] & STEP_FLAGS.commit) !== 0;
   if (commits && columns.commit[number - 1] >= index && timeline.before(number).commit < index) return true;
   if (!TYPES_WITH_INDEX.has(typeAt(timeline, number))) return false;
   const { message, outbox } = timeline.step(number);

@@ -3,7 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { MARKS } from "../timeline/timeline.ts";
+import { STEP_FLAGS } from "../timeline/timeline.ts";
 
 /** Conditions on a step. Null matches anything. */
 export interface Query {
@@ -15,8 +15,8 @@ export interface Query {
   /** The ticket of a request that the step receives or rejects. */
   readonly ticket: number | null;
   readonly message: number | null;
-  /** A bit mask of `MARKS`, at least one of which must be set. */
-  readonly marks: number;
+  /** A bit mask of `STEP_FLAGS`, at least one of which must be set. */
+  readonly flags: number;
   /** The step's number in the timeline or, with `node`, in that node's run. */
   readonly step: number | null;
   /** A key that the step proposes to write. */
@@ -29,7 +29,7 @@ const EMPTY_QUERY: Query = {
   index: null,
   ticket: null,
   message: null,
-  marks: 0,
+  flags: 0,
   step: null,
   key: null,
 };
@@ -37,17 +37,17 @@ const EMPTY_QUERY: Query = {
 /** Keywords that take a number. */
 const NUMERIC_KEYWORDS: readonly string[] = ["node", "term", "index", "ticket", "step"];
 
-const MARK_KEYWORDS: ReadonlyMap<string, number> = new Map(Object.entries({
-  election: MARKS.role,
-  role: MARKS.role,
-  leader: MARKS.role,
-  commit: MARKS.commit,
-  snapshot: MARKS.snapshot,
-  configuration: MARKS.configuration,
-  rejected: MARKS.rejected,
-  fault: MARKS.fault,
-  lost: MARKS.lost,
-  late: MARKS.late,
+const FLAG_KEYWORDS: ReadonlyMap<string, number> = new Map(Object.entries({
+  election: STEP_FLAGS.role,
+  role: STEP_FLAGS.role,
+  leader: STEP_FLAGS.role,
+  commit: STEP_FLAGS.commit,
+  snapshot: STEP_FLAGS.snapshot,
+  configuration: STEP_FLAGS.configuration,
+  rejected: STEP_FLAGS.rejected,
+  fault: STEP_FLAGS.fault,
+  lost: STEP_FLAGS.lost,
+  late: STEP_FLAGS.late,
 }));
 
 /** Parses a query or returns an error message. A single unrecognized word is treated as a key. */
@@ -63,7 +63,7 @@ export function parseQuery(text: string): Either<string, Query> {
 }
 
 function isKeyword(word: string): boolean {
-  return NUMERIC_KEYWORDS.includes(word) || MARK_KEYWORDS.has(word) || messageTagOf(word) !== null;
+  return NUMERIC_KEYWORDS.includes(word) || FLAG_KEYWORDS.has(word) || messageTagOf(word) !== null;
 }
 
 function parseConditions(words: readonly string[]): Either<string, Query> {
@@ -73,7 +73,7 @@ function parseConditions(words: readonly string[]): Either<string, Query> {
     const word = typed.toLowerCase();
     if (!isKeyword(word)) return E.left(`Unknown search term "${typed}". ${describeTerms()}`);
     if (!NUMERIC_KEYWORDS.includes(word)) {
-      query = withMarkOrMessage(query, word);
+      query = withFlagOrMessage(query, word);
       continue;
     }
     const number = Number(rest.next().value);
@@ -85,14 +85,14 @@ function parseConditions(words: readonly string[]): Either<string, Query> {
   return E.right(query);
 }
 
-function withMarkOrMessage(query: Query, word: string): Query {
-  const mark = MARK_KEYWORDS.get(word);
-  return mark === undefined ? { ...query, message: messageTagOf(word) } : { ...query, marks: query.marks | mark };
+function withFlagOrMessage(query: Query, word: string): Query {
+  const flag = FLAG_KEYWORDS.get(word);
+  return flag === undefined ? { ...query, message: messageTagOf(word) } : { ...query, flags: query.flags | flag };
 }
 
 function describeTerms(): string {
-  const marks = [...MARK_KEYWORDS.keys()].join(", ");
-  return `Use key, ${NUMERIC_KEYWORDS.join(", ")}, a time, a message type, or ${marks}.`;
+  const flags = [...FLAG_KEYWORDS.keys()].join(", ");
+  return `Use key, ${NUMERIC_KEYWORDS.join(", ")}, a time, a message type, or ${flags}.`;
 }
 
 /** The one-byte code of the message type with this name in lower case, or null. */

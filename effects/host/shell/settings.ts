@@ -18,7 +18,7 @@ import {
   required,
 } from "../../base/options/types.ts";
 import { systemRandom } from "../../base/random/random.ts";
-import { markShell } from "../../json/shell_marks.ts";
+import { tagShell } from "../../json/shell_tags.ts";
 import { MACHINE } from "../../machine/machine_option.ts";
 import { hasVersion } from "../../machine/versions/chain.ts";
 import type { StartHostOptions } from "./api.ts";
@@ -122,5 +122,5 @@ function raftOptions(given: Partial<Options>): Options {
   }
   const options = validateOptions({ ...DEFAULT_RAFT, ...given, ...FIXED_RAFT });
   if (E.isLeft(options)) throw new TypeError(`raft.${options.left.message.replaceAll("`", "")}`);
-  return markShell(options.right, "startHost");
+  return tagShell(options.right, "startHost");
 }

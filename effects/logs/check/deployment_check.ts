@@ -5,7 +5,7 @@
 // them to the detectors in `checks/deployment/`. Unknown times are NaN, so that no comparison with them holds.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { type Shell, shellOf } from "../../json/shell_marks.ts";
+import { type Shell, shellOf } from "../../json/shell_tags.ts";
 import {
   blockingApply,
   type DatedProcess,

@@ -4,7 +4,7 @@
 // A "gap" is something that the log does not show, because of which rules must be skipped.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Shell } from "../../json/shell_marks.ts";
+import type { Shell } from "../../json/shell_tags.ts";
 import type { Deviation, DuplicateId, FoundViolation, Gap, SkippedRules } from "../../checks/mod.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import { LazyList } from "../../base/collections/lazy_list.ts";

@@ -3,7 +3,7 @@
 // A hint points at behavior that breaks no safety rule, but may explain a failure. `check_log.ts` calls this file once
 // all groups are checked. A "shell" is one of raftfold's own hosts, whose user needs other advice than the author of a
 // host.
-import type { Shell } from "../../json/shell_marks.ts";
+import type { Shell } from "../../json/shell_tags.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { adviseAuthor, adviseOnEmptyNode, adviseUserOf, describeDiagnosis } from "../../checks/mod.ts";
 import type { Hint } from "../events/log_event.ts";

@@ -7,7 +7,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import type { Node } from "../../recorder/mod.ts";
-import { markShell, type Shell } from "../../json/shell_marks.ts";
+import { type Shell, tagShell } from "../../json/shell_tags.ts";
 import { decodeLine, HEADER_EXAMPLE, INVALID_NODES, MESSAGE_EXAMPLE } from "./log_line.ts";
 import { newNode, partialNodeCodec } from "./partial_node.ts";
 import type { StatedLogs } from "./stated_logs.ts";
@@ -162,7 +162,7 @@ export class NodeRoster {
   #register(node: Node): Node {
     this.#started.add(node.id);
     this.nodes.add(node.id);
-    return this.#shell === undefined ? node : { ...node, options: markShell({ ...node.options }, this.#shell) };
+    return this.#shell === undefined ? node : { ...node, options: tagShell({ ...node.options }, this.#shell) };
   }
 
   #unwrap<A>(result: Either<string, A>): A {

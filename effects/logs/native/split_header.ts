@@ -3,7 +3,7 @@
 // A person may type a remark with any name into a header. So such a field counts only in a header with `version`, which
 // a program has written, and only with exactly the value that the program gives it.
 import type { JsonObject } from "./json_objects.ts";
-import { isShell, type Shell } from "../../json/shell_marks.ts";
+import { isShell, type Shell } from "../../json/shell_tags.ts";
 import { REPEATED_HEADER_END } from "./log_line.ts";
 import { isObject } from "../../json/struct.ts";
 

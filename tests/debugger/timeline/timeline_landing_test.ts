@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertExists, assertGreaterOrEqual, assertThrows } from "@std/assert";
 import type { Message, NodeId } from "../../../core/mod.ts";
-import { MARKS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { observable } from "../../wire/round_trip.ts";
 import {
@@ -95,7 +95,7 @@ Deno.test("an unreceived message counts as lost, and its sending step is marked"
     for (const number of numbers(timeline)) {
       const fates = timeline.step(number).deliveries.map(({ fate }) => fate);
       const isLost = fates.includes("lost") || fates.includes("down");
-      assertEquals(isLost, (timeline.columns.marks[number - 1] & MARKS.lost) !== 0);
+      assertEquals(isLost, (timeline.columns.flags[number - 1] & STEP_FLAGS.lost) !== 0);
       lost += fates.filter((fate) => fate === "lost").length;
     }
   }
@@ -110,7 +110,7 @@ Deno.test("a message is late if a later one on the same link overtook it", async
     const newestThatWaited = new Map<string, number>();
     for (const number of numbers(timeline)) {
       const { cause, node } = timeline.step(number);
-      const marked = (timeline.columns.marks[number - 1] & MARKS.late) !== 0;
+      const marked = (timeline.columns.flags[number - 1] & STEP_FLAGS.late) !== 0;
       if (cause === null) {
         assert(!marked, `step ${number}`);
         continue;

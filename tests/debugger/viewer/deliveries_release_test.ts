@@ -1,7 +1,7 @@
 /** Messages whose outcome is unknown because the receiver's recording is short or missing. */
 import { assertEquals } from "@std/assert";
 import { recordDemo } from "../../../effects/cli/replay/demo.ts";
-import { MARKS } from "../../../effects/debugger/timeline/timeline.ts";
+import { STEP_FLAGS } from "../../../effects/debugger/timeline/timeline.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { waitForStep } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
@@ -20,7 +20,7 @@ Deno.test(inBrowser(
       const isUnknown = (number: number): boolean =>
         timeline.step(number).deliveries.some(({ fate, to }) => fate === "unknown" && to === 2);
       const number = firstStep(timeline, isUnknown);
-      assertEquals(timeline.columns.marks[number - 1] & MARKS.lost, 0, "there is no cross");
+      assertEquals(timeline.columns.flags[number - 1] & STEP_FLAGS.lost, 0, "there is no cross");
       await serving([folder], async (url) => {
         await page.goto(`${url}#step=${number}`);
         await waitForStep(page, number);

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertGreater, assertLess, assertNotEquals, assertThrows } from "@std/assert";
 import { forkTimeline } from "../../../effects/debugger/edit/fork_timeline.ts";
-import { MARKS } from "../../../effects/debugger/timeline/timeline.ts";
+import { STEP_FLAGS } from "../../../effects/debugger/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/debugger/viewer/forked_view.ts";
 import { stepDetails } from "../../../effects/debugger/viewer/step_details.ts";
 import { MESSAGE_TYPES } from "../../../effects/wire/message_table.ts";
@@ -47,7 +47,7 @@ test("dropping the deciding vote prevents the election", async () => {
   assertEquals(deliveries.find(({ to }) => to === node)?.fate, "lost", "what was sent before the fork is lost now");
   for (let number = vote; number <= view.length; number++) {
     const loses = view.step(number).deliveries.some(({ fate }) => fate === "lost");
-    assertEquals((view.columns.marks[number - 1] & MARKS.lost) !== 0, loses, `step ${number}`);
+    assertEquals((view.columns.flags[number - 1] & STEP_FLAGS.lost) !== 0, loses, `step ${number}`);
   }
 });
 

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
 import { buildTimeline, forkTimeline, runOf } from "../../../effects/debugger/public.ts";
 import { placedRecordsOf } from "../../recording/records.ts";
-import { MARKS } from "../../../effects/debugger/timeline/timeline.ts";
+import { STEP_FLAGS } from "../../../effects/debugger/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/debugger/viewer/forked_view.ts";
 import { right } from "../../support/either.ts";
 
@@ -15,5 +15,5 @@ Deno.test("in a fork, a message to an unrecorded node has an unknown outcome", a
   const view = new ForkedView(timeline, forkTimeline(timeline, fork));
   const fates = view.step(2).deliveries.filter(({ to }) => to === 2).map(({ fate }) => fate);
   assertEquals(fates, ["unknown"]);
-  assertEquals(view.columns.marks[1] & MARKS.lost, 0);
+  assertEquals(view.columns.flags[1] & STEP_FLAGS.lost, 0);
 });

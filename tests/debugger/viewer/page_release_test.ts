@@ -258,7 +258,7 @@ Deno.test(inBrowser(
       await waitForStep(page, first((at) => nodes[columns.node[at]] === 3));
       await page.getByRole("button", { name: "First step" }).click();
       await search(page, "lost");
-      await waitForStep(page, first((at) => (columns.marks[at] & 64) !== 0));
+      await waitForStep(page, first((at) => (columns.flags[at] & 64) !== 0));
       await search(page, "RequestVote");
       await page.locator(".step .message").getByText(/^RequestVote/).waitFor();
       await search(page, "index 2");

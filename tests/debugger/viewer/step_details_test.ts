@@ -11,7 +11,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Entry, type EntryId, type Message } from "../../../core/mod.ts";
 import { buildTimeline, runOf } from "../../../effects/debugger/public.ts";
 import { placedRecordsOf } from "../../recording/records.ts";
-import { MARKS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { eventsOf } from "../../../effects/debugger/viewer/events.ts";
 import { findKeyWrites } from "../../../effects/debugger/explain/key_writes.ts";
 import { stepDetails } from "../../../effects/debugger/viewer/step_details.ts";
@@ -112,16 +112,16 @@ test("the log window ends with the longest log", async () => {
   assertEquals(logWindow(states, 1_000), { from: 1, count: last });
 });
 
-test("search finds terms, nodes, message types, marks and steps in both directions", async () => {
+test("search finds terms, nodes, message types, flags and steps in both directions", async () => {
   const timeline = await demoTimeline();
   const { columns, length, nodes } = timeline;
   const first = (holds: (at: number) => boolean): number => firstStep(timeline, (number) => holds(number - 1));
   assertEquals(found(timeline, "term 2"), first((at) => columns.term[at] === 2));
   assertEquals(found(timeline, "node 3"), first((at) => nodes[columns.node[at]] === 3));
   assertEquals(found(timeline, "append"), first((at) => MESSAGE_TYPES.name(columns.message[at]) === "Append"));
-  assertEquals(found(timeline, "commit"), first((at) => (columns.marks[at] & MARKS.commit) !== 0));
-  assertEquals(found(timeline, "lost"), first((at) => (columns.marks[at] & MARKS.lost) !== 0));
-  assertEquals(found(timeline, "election"), first((at) => (columns.marks[at] & MARKS.role) !== 0));
+  assertEquals(found(timeline, "commit"), first((at) => (columns.flags[at] & STEP_FLAGS.commit) !== 0));
+  assertEquals(found(timeline, "lost"), first((at) => (columns.flags[at] & STEP_FLAGS.lost) !== 0));
+  assertEquals(found(timeline, "election"), first((at) => (columns.flags[at] & STEP_FLAGS.role) !== 0));
   assertEquals(
     found(timeline, "node:2 AppendResponse", 0),
     first((at) => nodes[columns.node[at]] === 2 && MESSAGE_TYPES.name(columns.message[at]) === "AppendResponse"),

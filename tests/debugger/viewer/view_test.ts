@@ -32,7 +32,7 @@ function columnsOf(lanes: readonly number[], roles: readonly number[] = [], time
     at: Float64Array.from(lanes, (_, i) => times[i] ?? NaN),
     term: none,
     commit: none,
-    marks: new Uint8Array(lanes.length),
+    flags: new Uint8Array(lanes.length),
   };
 }
 

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import { scriptOfTimeline } from "../../../effects/debugger/edit/script.ts";
 import { runsOfScript } from "../../../effects/debugger/edit/play_script.ts";
 import { findingsOf } from "../../../effects/debugger/findings/findings_of.ts";
-import { type Delivery, MARKS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
+import { type Delivery, STEP_FLAGS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { right } from "../../support/either.ts";
 import { timelineOf as timelineOfRuns } from "../../debugger/stories/chaos.ts";
 import { timelineOf } from "./causes.ts";
@@ -47,7 +47,7 @@ Deno.test("the empty appends between the commands of one caller are not lost", a
     const { findings, verdict } = await claimsAbout(hosts.lines);
     assertEquals([verdict, findings, findingsOf(timeline)], ["passed", [], []]);
     assertEquals(deliveriesIn(timeline).filter(({ fate }) => fate === "lost").length, 0);
-    assertEquals(timeline.columns.marks.filter((marks) => marks & MARKS.lost).length, 0);
+    assertEquals(timeline.columns.flags.filter((flags) => flags & STEP_FLAGS.lost).length, 0);
     assertGreater(deliveriesIn(timeline).filter(({ isSuperseded }) => isSuperseded).length, COMMANDS);
   }
 });

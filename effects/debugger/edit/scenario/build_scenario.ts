@@ -6,7 +6,7 @@ import { differencesOf } from "../../../describe/difference.ts";
 import { hasSameMembers, RecentSteps } from "../../../logs/mod.ts";
 import type { ForkedNode, TakenStep } from "../forked_node.ts";
 import type { Write } from "../forked_disk.ts";
-import { markOf } from "../mark.ts";
+import { relativeIndexOf } from "../relative_index.ts";
 import { RecordedHosts } from "../recorded_hosts.ts";
 import type { AppliedEvent, RunEvent, StateEvent, StepEvent } from "../run_events.ts";
 import {
@@ -107,7 +107,7 @@ class ScenarioBuilder {
       }
       case "Applied": {
         const skipsChanges = host.nextChangeIndex <= message.index;
-        return { type: "applied", index: markOf(message.index, indexesOf(host)), skipsChanges };
+        return { type: "applied", index: relativeIndexOf(message.index, indexesOf(host)), skipsChanges };
       }
       case "ApplyConfChange": {
         const isRequested = host.nextChange !== null;
@@ -118,7 +118,7 @@ class ScenarioBuilder {
         return snapshotReportOf(host, message);
       case "Compact": {
         const isAllowed = outbox.every(({ type }) => type !== "Fault");
-        return { type: "compact", index: markOf(message.index, compactionIndexesOf(host)), isAllowed };
+        return { type: "compact", index: relativeIndexOf(message.index, compactionIndexesOf(host)), isAllowed };
       }
       default:
         return { type: "input", message };
@@ -145,7 +145,7 @@ function snapshotReportOf(host: ForkedNode, message: SnapshotAvailable): Snapsho
   return {
     type: "snapshot",
     message,
-    index: restored?.index === index ? null : markOf(index, indexesOf(host)),
+    index: restored?.index === index ? null : relativeIndexOf(index, indexesOf(host)),
     termOffset: termOffset !== 0 && term === node.term ? null : termOffset,
     configuration: hasSameMembers(configuration, host.configurationAt(index)) ? null : configuration,
   };

@@ -6,7 +6,7 @@ import type { Message, Tick } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Reducer } from "../../../recording/mod.ts";
 import { ForkedNode, type TakenStep } from "../forked_node.ts";
-import { indexAt } from "../mark.ts";
+import { indexAt } from "../relative_index.ts";
 import { repeatState } from "../recorded_hosts.ts";
 import { PATIENT_TICK } from "../../../logs/mod.ts";
 import type { RunEvent } from "../run_events.ts";
@@ -210,9 +210,9 @@ class ScenarioPlayer {
   }
 
   #reportSnapshot(host: ForkedNode, action: Action & SnapshotReport): void {
-    const { configuration, index: mark, message, termOffset } = action;
+    const { configuration, index: relative, message, termOffset } = action;
     const { log, pendingSnapshot } = host.node;
-    const index = mark === null ? host.restored?.index ?? 0 : indexAt(mark, indexesOf(host));
+    const index = relative === null ? host.restored?.index ?? 0 : indexAt(relative, indexesOf(host));
     if (index === 0 || !log.knows(index) || O.isSome(pendingSnapshot)) return;
     const term = termOffset === null ? host.node.term : Math.max(0, log.termAt(index) + termOffset);
     this.#step(host, action, { ...message, index, term, configuration: configuration ?? host.configurationAt(index) });

@@ -10,7 +10,7 @@ import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted, SnapshotAvailable, Tick } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { ForkedNode, TakenStep } from "../forked_node.ts";
-import type { Landmarks, Mark } from "../mark.ts";
+import type { Landmarks, RelativeIndex } from "../relative_index.ts";
 import type { Origin } from "../recorded_hosts.ts";
 import type { StateEvent } from "../run_events.ts";
 
@@ -38,12 +38,12 @@ export type ActionDetails =
   /** A message from a node of the run that never sent one like it. */
   | { readonly type: "forgery"; readonly message: Message }
   /** The host reports `Applied`. With `skipsChanges`, it has wrongly left out a configuration change before that index. */
-  | { readonly type: "applied"; readonly index: Mark<IndexName>; readonly skipsChanges: boolean }
+  | { readonly type: "applied"; readonly index: RelativeIndex<IndexName>; readonly skipsChanges: boolean }
   /** The host applies the next configuration change. If a correct host would have reported another, `message` is set. */
   | { readonly type: "change"; readonly message: Message | null; readonly isRequested: boolean }
   | SnapshotReport
   /** The host compacts the log. `isAllowed` is false if the reducer has refused that index. */
-  | { readonly type: "compact"; readonly index: Mark<CompactionName>; readonly isAllowed: boolean }
+  | { readonly type: "compact"; readonly index: RelativeIndex<CompactionName>; readonly isAllowed: boolean }
   /** A restart or a jump (see `recorded_hosts.ts`). */
   | { readonly type: "state"; readonly state: Node; readonly origin: Origin; readonly isRepeated?: boolean | undefined }
   /** The host returns to the state that the node had after the action `to`. */
@@ -77,7 +77,7 @@ export interface SnapshotReport {
   /** The report as it was recorded. Its data is kept, because only the host can produce valid data. */
   readonly message: SnapshotAvailable;
   /** The snapshot's index. Null if the report is about a snapshot that the node has received. */
-  readonly index: Mark<IndexName> | null;
+  readonly index: RelativeIndex<IndexName> | null;
   /** The snapshot's term minus that of its last entry: 0 on a correct host. Null if the host has used the node's term. */
   readonly termOffset: number | null;
   /** The reported configuration, if a correct host would have reported another. */
@@ -89,7 +89,7 @@ export type TickResult = "campaign" | "heartbeat" | "stepDown";
 type IndexName = "handed" | "applied" | "commit" | "last";
 type CompactionName = "snapshot" | "previous" | "first" | "applied";
 
-/** The indexes to which a `Mark` of a report is relative. `handed` is the last one passed to the state machine. */
+/** The indexes to which a `RelativeIndex` of a report is relative. `handed` is the last one passed to the state machine. */
 export function indexesOf({ handed, node: { applied, commit, log } }: ForkedNode): Landmarks<IndexName> {
   return { handed, applied, commit, last: log.lastIndex };
 }

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { RoleChanged, RoleChangeReason } from "../../../../core/outbox.ts";
 import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
-import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
+import { STEP_FLAGS, type Timeline, type TimelineRun } from "../timeline.ts";
 import { findStep, nodeAt, oncePerTimeline, stepsWhere } from "./steps.ts";
 
 /** A change of a node's role, term or leader. */
@@ -16,7 +16,7 @@ export interface RoleChange extends Omit<RoleChanged, "reason" | "type"> {
 
 /** All role changes, in order. */
 export const roleChangesOf: (timeline: Timeline) => readonly RoleChange[] = oncePerTimeline((timeline) =>
-  [...stepsWhere(timeline, { marks: MARKS.role })].flatMap((step): readonly RoleChange[] => {
+  [...stepsWhere(timeline, { flags: STEP_FLAGS.role })].flatMap((step): readonly RoleChange[] => {
     const { node, outbox } = timeline.step(step);
     const effects = outbox.filter((effect) => effect.type === "RoleChanged");
     if (effects.length > 0) return effects.map((effect) => ({ ...effect, step, node }));

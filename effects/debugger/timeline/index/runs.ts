@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { lengthOf, type Span } from "../../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
+import { STEP_FLAGS, type Timeline, type TimelineRun } from "../timeline.ts";
 import {
   findStep,
   hasTicks,
@@ -88,7 +88,7 @@ export function hasStopped(timeline: TimelineOutline, run: TimelineRun): boolean
   const isCampaign = (step: number): boolean =>
     roleAfter(timeline, step) !== "follower" && timeAt(timeline, step) > timeAt(timeline, alive);
   return roleAfter(timeline, run.last) === "leader" &&
-    findStep(timeline, { first: alive + 1, marks: MARKS.role }, isCampaign) !== null;
+    findStep(timeline, { first: alive + 1, flags: STEP_FLAGS.role }, isCampaign) !== null;
 }
 
 /** Whether the log states that the node stopped after the last step of `run`. */

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, MessageIgnored } from "../../../../core/message.ts";
 import type { Fault, Refused, RejectReason } from "../../../../core/outbox.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
-import { type Delivery, MARKS, type Timeline, type TimelineStep } from "../timeline.ts";
+import { type Delivery, STEP_FLAGS, type Timeline, type TimelineStep } from "../timeline.ts";
 import { type StepRange, stepsWhere } from "./steps.ts";
 
 /** The types of the requests that a host submits with a ticket. */
@@ -18,7 +18,7 @@ export const TICKETED_TYPES: readonly Message["type"][] = [
 /** The steps that rejected a request, by reason. */
 export function rejectionsIn(timeline: Timeline, range?: StepRange): ReadonlyMap<RejectReason, readonly number[]> {
   const byReason = new Map<RejectReason, number[]>();
-  for (const step of stepsWhere(timeline, { ...range, marks: MARKS.rejected })) {
+  for (const step of stepsWhere(timeline, { ...range, flags: STEP_FLAGS.rejected })) {
     for (const effect of timeline.step(step).outbox) {
       if (effect.type === "Rejected") pushTo(byReason, effect.reason, step);
     }
@@ -28,7 +28,7 @@ export function rejectionsIn(timeline: Timeline, range?: StepRange): ReadonlyMap
 
 /** Each `Refused` and `Fault` effect, with its step. */
 export function* objectionsIn(timeline: Timeline): Generator<readonly [TimelineStep, Refused | Fault]> {
-  for (const number of stepsWhere(timeline, { marks: MARKS.fault })) {
+  for (const number of stepsWhere(timeline, { flags: STEP_FLAGS.fault })) {
     const step = timeline.step(number);
     for (const effect of step.outbox) if (effect.type === "Refused" || effect.type === "Fault") yield [step, effect];
   }

@@ -37,8 +37,8 @@ export interface StepFilter extends Partial<StepRange> {
   readonly node?: NodeId | undefined;
   /** The step's message has one of these types. */
   readonly types?: readonly Message["type"][] | undefined;
-  /** The step has one of these {@linkcode MARKS}. */
-  readonly marks?: number | undefined;
+  /** The step has one of these {@linkcode STEP_FLAGS}. */
+  readonly flags?: number | undefined;
   /** The node's role after the step. */
   readonly role?: RoleName;
   /** Yields the latest step first. */
@@ -47,7 +47,7 @@ export interface StepFilter extends Partial<StepRange> {
 
 /** Yields the numbers of the steps that match `filter`. */
 export function* stepsWhere({ columns, length, nodes }: TimelineOutline, filter: StepFilter): Generator<number> {
-  const { backwards = false, marks } = filter;
+  const { backwards = false, flags } = filter;
   const first = Math.max(filter.first ?? 1, 1);
   const last = Math.min(filter.last ?? length, length);
   const lane = filter.node === undefined ? undefined : nodes.indexOf(filter.node);
@@ -57,7 +57,7 @@ export function* stepsWhere({ columns, length, nodes }: TimelineOutline, filter:
     const step = backwards ? last - count : first + count;
     const i = step - 1;
     if (lane !== undefined && columns.node[i] !== lane) continue;
-    if (marks !== undefined && (columns.marks[i] & marks) === 0) continue;
+    if (flags !== undefined && (columns.flags[i] & flags) === 0) continue;
     if (role !== undefined && columns.role[i] !== role) continue;
     if (tags === undefined || tags.includes(columns.message[i])) yield step;
   }

@@ -1,5 +1,5 @@
 // Maps steps and nodes to canvas coordinates. Each node has a horizontal "lane", on which its steps are drawn along the axis.
-import { MARKS, type TimelineColumns } from "../../timeline/timeline.ts";
+import { STEP_FLAGS, type TimelineColumns } from "../../timeline/timeline.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
 import { roleAt, type RoleSpans } from "../role_spans.ts";
@@ -107,7 +107,7 @@ export class LaneCanvas {
 }
 
 /** Whether a message from another node was reordered or duplicated. */
-export function isLate({ cause, marks, node }: TimelineColumns, number: number): boolean {
+export function isLate({ cause, flags, node }: TimelineColumns, number: number): boolean {
   const sender = cause[number - 1];
-  return (marks[number - 1] & MARKS.late) !== 0 && sender !== 0 && node[sender - 1] !== node[number - 1];
+  return (flags[number - 1] & STEP_FLAGS.late) !== 0 && sender !== 0 && node[sender - 1] !== node[number - 1];
 }

@@ -1,12 +1,12 @@
 // Draws steps on the lanes as dots, with markers for role changes, commits, losses and refusals.
-import { MARKS } from "../../timeline/timeline.ts";
+import { STEP_FLAGS } from "../../timeline/timeline.ts";
 import { addCross, drawShape } from "./draw_shape.ts";
 import { type LaneCanvas, MARGIN_LEFT } from "./lane_canvas.ts";
 import { ROLE_NAMES } from "../../../wire/names.ts";
 
 const LEADER = ROLE_NAMES.code("leader");
-/** Marks that sampling never skips. */
-const ALWAYS_DRAWN_MARKS = MARKS.role | MARKS.fault | MARKS.rejected | MARKS.lost;
+/** Flags that sampling never skips. */
+const ALWAYS_DRAWN_FLAGS = STEP_FLAGS.role | STEP_FLAGS.fault | STEP_FLAGS.rejected | STEP_FLAGS.lost;
 /** The minimum spacing in pixels between labels, and between crosses. */
 const LABEL_SPACING = 64;
 const CROSS_SPACING = 14;
@@ -17,10 +17,10 @@ export function drawSteps(canvas: LaneCanvas): void {
   const markers = new StepMarkers(canvas);
   const roleChanges: number[] = [];
   for (let number = first; number <= last; number++) {
-    const marks = columns.marks[number - 1];
-    if ((marks & ALWAYS_DRAWN_MARKS) === 0 && !canvas.isSampled(number)) continue;
-    if ((marks & MARKS.role) !== 0) roleChanges.push(number);
-    markers.add(marks, columns.node[number - 1], canvas.x(number));
+    const flags = columns.flags[number - 1];
+    if ((flags & ALWAYS_DRAWN_FLAGS) === 0 && !canvas.isSampled(number)) continue;
+    if ((flags & STEP_FLAGS.role) !== 0) roleChanges.push(number);
+    markers.add(flags, columns.node[number - 1], canvas.x(number));
   }
   markers.paint();
   drawRoleChanges(canvas, roleChanges);
@@ -47,15 +47,19 @@ class StepMarkers {
     this.#lastX = { refused: perLane(), lost: perLane(), commit: perLane(), dot: perLane() };
   }
 
-  add(marks: number, lane: number, x: number): void {
+  add(flags: number, lane: number, x: number): void {
     const y = this.#canvas.y[lane];
     const radius = this.#radius;
-    const isRefused = (marks & (MARKS.fault | MARKS.rejected)) !== 0;
+    const isRefused = (flags & (STEP_FLAGS.fault | STEP_FLAGS.rejected)) !== 0;
     if (isRefused && this.#reserve("refused", lane, x, CROSS_SPACING)) addCross(this.#refused, x, y - 11, 3);
-    if ((marks & MARKS.lost) !== 0 && this.#reserve("lost", lane, x, CROSS_SPACING)) addCross(this.#lost, x, y + 11, 3);
-    if ((marks & MARKS.commit) !== 0 && this.#reserve("commit", lane, x, 3)) this.#commits.rect(x - 1, y - 14, 2, 8);
+    if ((flags & STEP_FLAGS.lost) !== 0 && this.#reserve("lost", lane, x, CROSS_SPACING)) {
+      addCross(this.#lost, x, y + 11, 3);
+    }
+    if ((flags & STEP_FLAGS.commit) !== 0 && this.#reserve("commit", lane, x, 3)) {
+      this.#commits.rect(x - 1, y - 14, 2, 8);
+    }
     if (!this.#reserve("dot", lane, x, 2 * radius)) return;
-    const path = (marks & MARKS.snapshot) === 0 ? this.#dots : this.#snapshots;
+    const path = (flags & STEP_FLAGS.snapshot) === 0 ? this.#dots : this.#snapshots;
     path.moveTo(x + radius, y);
     path.arc(x, y, radius, 0, 2 * Math.PI);
   }

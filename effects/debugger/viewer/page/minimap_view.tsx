@@ -16,7 +16,7 @@ import {
   view,
 } from "./store.ts";
 import { jumpToStep } from "./navigation.ts";
-import { MARKS } from "../../timeline/timeline.ts";
+import { STEP_FLAGS } from "../../timeline/timeline.ts";
 import type { Palette } from "./palette.ts";
 import { isLate, type Lanes, MARGIN_LEFT, MARGIN_RIGHT, type Size } from "./lane_canvas.ts";
 import type { View } from "./view.ts";
@@ -57,7 +57,7 @@ type MinimapData = Omit<Lanes, "view">;
 /** Line thickness as a fraction of the row height, by role. */
 const THICKNESS_BY_ROLE = [0.25, 0.45, 0.65, 0.9, 0];
 /** The height in pixels of the strip that marks lost and late messages. */
-const MARK_STRIP_HEIGHT = 8;
+const DELIVERY_STRIP_HEIGHT = 8;
 
 /** Draws the static layer, which changes only with the size, timeline or theme. */
 function drawMinimap(
@@ -70,7 +70,7 @@ function drawMinimap(
   context.clearRect(0, 0, width, height);
   const { axis, length, nodes, pieces } = data;
   const x = (number: number): number => positionToX(stepPosition(axis, number), axis, width);
-  const row = (height - MARK_STRIP_HEIGHT) / Math.max(1, nodes.length);
+  const row = (height - DELIVERY_STRIP_HEIGHT) / Math.max(1, nodes.length);
   nodes.forEach((_, lane) => {
     const starts = pieces.starts[lane];
     const roles = pieces.roles[lane];
@@ -91,20 +91,20 @@ function drawMinimap(
       context.fillRect(x(before) + 1, middle - row / 4, x(after) - x(before) - 1, row / 2);
     }
   });
-  drawDeliveryMarks(context, data, size, colours);
+  drawDeliveryStrip(context, data, size, colours);
   drawLabels(context, nodes, row, colours);
 }
 
 const SEVERITY = { none: 0, late: 1, lost: 2, fault: 3 } as const;
 
 function severityOf(columns: MinimapData["columns"], number: number): number {
-  const marks = columns.marks[number - 1];
-  if ((marks & MARKS.fault) !== 0) return SEVERITY.fault;
-  if ((marks & MARKS.lost) !== 0) return SEVERITY.lost;
+  const flags = columns.flags[number - 1];
+  if ((flags & STEP_FLAGS.fault) !== 0) return SEVERITY.fault;
+  if ((flags & STEP_FLAGS.lost) !== 0) return SEVERITY.lost;
   return isLate(columns, number) ? SEVERITY.late : SEVERITY.none;
 }
 
-function drawDeliveryMarks(context: CanvasRenderingContext2D, data: MinimapData, size: Size, colours: Palette): void {
+function drawDeliveryStrip(context: CanvasRenderingContext2D, data: MinimapData, size: Size, colours: Palette): void {
   const { axis, columns, length } = data;
   // Each pixel column shows the most severe problem among its steps.
   const severities = new Uint8Array(Math.ceil(size.width) + 1);

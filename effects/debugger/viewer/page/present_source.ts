@@ -1,6 +1,6 @@
 // Converts the worker's timelines and steps to the plain data that the page displays. A branch is the recorded timeline or one
 // of its forks. An illustration is a run of the reducer on the messages of another implementation's log.
-import { MARKS, type Timeline } from "../../timeline/timeline.ts";
+import { STEP_FLAGS, type Timeline } from "../../timeline/timeline.ts";
 import type { NodeNames } from "../../../logs/mod.ts";
 import type { LoggedTimeline } from "../../timeline/logged_timeline.ts";
 import type { TestStory } from "../../timeline/test_stories.ts";
@@ -36,8 +36,8 @@ export function toBranch(
 ): Branch {
   const inText = (text: string): string => foreign?.names.inText(text) ?? text;
   const { columns, length, nodes } = timeline;
-  if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
-  for (const { cause } of dropsIn(timeline)) if (cause !== null) columns.marks[cause - 1] |= MARKS.lost;
+  if (report?.isIllustration) columns.flags.set(columns.flags.map((flags) => flags & ~STEP_FLAGS.lost));
+  for (const { cause } of dropsIn(timeline)) if (cause !== null) columns.flags[cause - 1] |= STEP_FLAGS.lost;
   return {
     branch,
     name,

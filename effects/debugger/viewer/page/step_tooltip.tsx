@@ -1,6 +1,6 @@
 // The tooltip that summarizes the step under the pointer. Steps are numbered from 1, and 0 means no step.
 import type { JSX } from "preact";
-import { MARKS } from "../../timeline/timeline.ts";
+import { STEP_FLAGS } from "../../timeline/timeline.ts";
 import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
 import type { Branch } from "../protocol.ts";
 import { formatTime } from "./format_time.ts";
@@ -13,14 +13,14 @@ export interface Tooltip {
   readonly top: number;
 }
 
-const MARK_LABELS: readonly (readonly [mark: number, word: string])[] = [
-  [MARKS.role, "role, term or leader changes"],
-  [MARKS.commit, "commits"],
-  [MARKS.snapshot, "snapshot"],
-  [MARKS.configuration, "configuration"],
-  [MARKS.rejected, "rejected"],
-  [MARKS.fault, "refused"],
-  [MARKS.lost, "something it sent was lost"],
+const FLAG_LABELS: readonly (readonly [flag: number, word: string])[] = [
+  [STEP_FLAGS.role, "role, term or leader changes"],
+  [STEP_FLAGS.commit, "commits"],
+  [STEP_FLAGS.snapshot, "snapshot"],
+  [STEP_FLAGS.configuration, "configuration"],
+  [STEP_FLAGS.rejected, "rejected"],
+  [STEP_FLAGS.fault, "refused"],
+  [STEP_FLAGS.lost, "something it sent was lost"],
 ];
 
 /** The tooltip for a step, or null if there is no step. */
@@ -34,7 +34,7 @@ export function tooltipAt(branch: Branch | null, number: number, event: PointerE
     `node ${names[columns.node[at]]}`,
     describeInput(branch, at),
     ...Number.isNaN(time) ? [] : [formatTime(time, columns.at[0])],
-    ...MARK_LABELS.flatMap(([mark, word]) => (columns.marks[at] & mark) === 0 ? [] : [word]),
+    ...FLAG_LABELS.flatMap(([flag, word]) => (columns.flags[at] & flag) === 0 ? [] : [word]),
   ];
   const side = event.offsetX < width / 2
     ? { left: `${event.offsetX + 12}px` }

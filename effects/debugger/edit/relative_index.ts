@@ -2,7 +2,7 @@
 //
 // Suppose that a host compacts its log up to index 38 when it has applied index 40. After `shrink` has removed 30 commands,
 // index 38 no longer exists, but "2 below the applied index" still does. The node's own indexes are the landmarks, and a
-// mark is an offset from one of them.
+// relative index is an offset from one of them.
 
 /** Named indexes. If several are equal, the first one stands for them. */
 export type Landmarks<Name extends string> = Readonly<Record<Name, number>>;
@@ -12,7 +12,7 @@ export type Landmarks<Name extends string> = Readonly<Record<Name, number>>;
  *
  * @ignore
  */
-export interface Mark<Name extends string> {
+export interface RelativeIndex<Name extends string> {
   readonly from: Name;
   readonly offset: number;
   /** If the index lies between two landmarks, the lower one. The index must stay above it. */
@@ -20,7 +20,7 @@ export interface Mark<Name extends string> {
 }
 
 /** Describes `index` by a landmark that equals it, or else by the nearest one above it, or else by the highest. */
-export function markOf<Name extends string>(index: number, landmarks: Landmarks<Name>): Mark<Name> {
+export function relativeIndexOf<Name extends string>(index: number, landmarks: Landmarks<Name>): RelativeIndex<Name> {
   const names = Object.keys(landmarks).filter((name): name is Name => name in landmarks);
   const [higher] = names.filter((name) => landmarks[name] >= index).sort((a, b) => landmarks[a] - landmarks[b]);
   const [lower] = names.filter((name) => landmarks[name] < index).sort((a, b) => landmarks[b] - landmarks[a]);
@@ -29,8 +29,11 @@ export function markOf<Name extends string>(index: number, landmarks: Landmarks<
   return offset < 0 && lower !== undefined ? { from, offset, above: lower } : { from, offset };
 }
 
-/** Converts a mark back to an index, using the landmarks of the edited run. It stays above `above` if there is room. */
-export function indexAt<Name extends string>({ above, from, offset }: Mark<Name>, landmarks: Landmarks<Name>): number {
+/** Converts a relative index back to an index, using the landmarks of the edited run. It stays above `above` if there is room. */
+export function indexAt<Name extends string>(
+  { above, from, offset }: RelativeIndex<Name>,
+  landmarks: Landmarks<Name>,
+): number {
   const lowest = above === undefined ? 0 : Math.min(landmarks[above] + 1, landmarks[from]);
   return Math.max(landmarks[from] + offset, lowest);
 }

@@ -2,7 +2,7 @@
 // into a log's header, so that a report blames only what the user has written, and not the host.
 //
 // A handwritten host may have the same options, so their values cannot show it. Instead the options object itself is
-// marked. Every later state of the node shares that object, so the mark reaches a recorder even through a wrapped
+// tagged. Every later state of the node shares that object, so the tag reaches a recorder even through a wrapped
 // `step`.
 import type { Options } from "../../core/options.ts";
 
@@ -14,8 +14,8 @@ export function isShell(value: unknown): value is Shell {
   return value === "startHost" || value === "startNode";
 }
 
-/** Marks `options`, which no other host's node may share, and returns them. */
-export function markShell(options: Options, shell: Shell): Options {
+/** Tags `options`, which no other host's node may share, and returns them. */
+export function tagShell(options: Options, shell: Shell): Options {
   SHELLS.set(options, shell);
   return options;
 }
