@@ -234,7 +234,7 @@ export class LeaderWork {
     const { cluster } = this.#parts.system;
     // The first record has the base of the fences.
     const hasRecord = cluster.version > BASE_VERSION && !lacksFenceBase(cluster, node.term);
-    const isStale = node.role === "leader" && isFenceBaseStale(cluster, this.#startedAt);
+    const isStale = node.role === "leader" && this.#isBaseStale;
     if (isStale && mayChangeRecord(node)) this.#parts.clock.soon(() => this.#raiseFenceBase());
     if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord && !isStale) return this.#start(task, node);
     if (task.askedIn >= node.term || !mayAcquireLease(node)) return;
@@ -242,9 +242,14 @@ export class LeaderWork {
     this.#parts.readRounds.renewLease(); // The first round does not wait for a tick.
   }
 
+  get #isBaseStale(): boolean {
+    const { engine: { node }, system } = this.#parts;
+    return isFenceBaseStale(system.cluster, node.configuration.voters.length, this.#startedAt);
+  }
+
   #raiseFenceBase(): void {
-    const { clock, engine, signal, system } = this.#parts;
-    if (signal.aborted || !mayChangeRecord(engine.node) || !isFenceBaseStale(system.cluster, this.#startedAt)) return;
+    const { clock, engine, signal } = this.#parts;
+    if (signal.aborted || !mayChangeRecord(engine.node) || !this.#isBaseStale) return;
     const fenceBase = Math.max(this.#startedAt, dateOf(clock));
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: engine.node.id }], { fenceBase }))]);
   }

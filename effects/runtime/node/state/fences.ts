@@ -25,7 +25,13 @@ export function lacksFenceBase({ fenceBase, version }: ClusterRecord, term: numb
 /**
  * Whether a leader must raise the base before it starts any work. If all members have got older directories, none can know
  * which fences were used since. But they have all restarted for that, so a base from after `startedAt` exceeds those fences.
+ *
+ * A sole voter may be an old copy of a founder whose cluster has grown and still runs. It must not fence that cluster out.
  */
-export function isFenceBaseStale({ fenceBase = 0, version }: ClusterRecord, startedAt: number): boolean {
-  return supports(version, "risingFenceBase") && startedAt > Math.max(fenceBase, MAX_COUNTED_TERM);
+export function isFenceBaseStale(
+  { fenceBase = 0, version }: ClusterRecord,
+  voters: number,
+  startedAt: number,
+): boolean {
+  return voters > 1 && supports(version, "risingFenceBase") && startedAt > Math.max(fenceBase, MAX_COUNTED_TERM);
 }
