@@ -10,7 +10,7 @@ import {
   type Session,
 } from "../../../effects/debugger/viewer/playground/link.ts";
 import { framesOf, PRESETS } from "../../../effects/debugger/viewer/playground/presets.ts";
-import { type Frame, nextFrame, type Run } from "../../../effects/debugger/viewer/playground/run.ts";
+import { type Frame, nextFrame, type Run, toDenoTest } from "../../../effects/debugger/viewer/playground/run.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
@@ -48,7 +48,7 @@ landingTest("the link of a random session restores every run and the position", 
 landingTest("a scenario's link has no actions, keeps its captions, and may change the seed", () => {
   for (const preset of PRESETS) {
     const frames = framesOf(preset);
-    assertEquals(formatLink({ preset, runs: [frames], runIndex: 0, cursor: 0 }), `#playground=${preset.id}&seed=1`);
+    assertEquals(formatLink({ preset, runs: [frames], runIndex: 0, cursor: 0 }), `#playground=${preset.id}&v=2&seed=1`);
   }
   const chaptersOf = (link: string) => right(parseLink(link)).frames.map(({ chapter }) => chapter);
   assertEquals(chaptersOf("#playground=split-vote&run=crash:1,campaign:2,tick"), [0, 0, 0, null]);
@@ -57,6 +57,21 @@ landingTest("a scenario's link has no actions, keeps its captions, and may chang
     false,
     "#playground=five&seed=7&run=tick:3",
   ]);
+});
+
+Deno.test("a link without a version plays as in 0.17.0, and keeps doing so when it is copied or saved as a test", () => {
+  // After the partition, the heartbeat of the deposed leader reaches nodes of a higher term.
+  const actions = "&seed=1&run=campaign:1,tick:20,partition:1,campaign:2,tick:20,heal,tick:30";
+  const [old, current] = ["", "&v=2"].map((version) => right(parseLink(`#playground=three${version}${actions}`)));
+  const answersIn = ({ frames }: typeof old): boolean => /"AppendResponse".*"term":2,"index":0/.test(logOf(frames));
+  assertEquals([old, current].map(answersIn), [false, true]);
+  assertEquals([old, current].map((session) => formatLink(session).includes("&v=2&")), [false, true]);
+  assertEquals([old, current].map(({ frames, preset }) => toDenoTest(preset, frames).includes("etcdSilence")), [
+    true,
+    false,
+  ]);
+  assertEquals(formatLink(right(parseLink("#playground=three"))), "#playground=three&v=2&seed=1");
+  assertMatch(left(parseLink("#playground=three&v=3")), /version 3, which needs a newer release/);
 });
 
 Deno.test("an invalid link is refused with the reason", () => {

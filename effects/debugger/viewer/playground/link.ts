@@ -1,5 +1,7 @@
-// The playground's runs as a URL fragment: `#playground=five&seed=1&run=tick:12,crash:1&fork=0:12:crash:2&on=1&at=5`.
+// The playground's runs as a URL fragment: `#playground=five&v=2&seed=1&run=tick:12,crash:1&fork=0:12:crash:2&on=1&at=5`.
 //
+// - `v` is the version of the reducer's behavior. Releases up to 0.17.0 wrote none, and such a link plays as it did there,
+//   unless it only names a scenario.
 // - `run` has the actions of the original run. Without it, that is the preset's own script.
 // - Each `fork` names an earlier run, the number of actions that it shares with that run, and its own actions.
 // - `on` is the visible run, from 0. It defaults to the last one.
@@ -13,11 +15,14 @@ import { many } from "../../../describe/describe.ts";
 import type { Action } from "./action.ts";
 import { formatAction, formatActions, parseActions, parseNumber } from "./action_text.ts";
 import { framesOf, type Preset, PRESETS } from "./presets.ts";
-import { type Frame, MAX_ACTIONS, nextFrame, type Run } from "./run.ts";
+import { asInOldRelease, type Frame, MAX_ACTIONS, nextFrame, playsAsOldRelease, type Run } from "./run.ts";
 
 export const MAX_LINK_CHARS = 100_000;
 
 const DEFAULT_SEED = 1;
+
+/** Version 2 ended etcd's silence (`core/etcd_quirks.ts`). */
+const VERSION = 2;
 
 /** Opening a link plays all its runs. These limits keep that to a few seconds. */
 const MAX_FORKS = 100;
@@ -45,7 +50,8 @@ export function isPlaygroundLink(fragment: string): boolean {
 /** Returns the fragment, including the `#`. */
 export function formatLink({ cursor, preset, runIndex, runs }: Session): string {
   const isScript = runs[0].length === scriptLength(preset);
-  const fields = [`playground=${preset.id}`, `seed=${preset.options.seed ?? DEFAULT_SEED}`];
+  const version = playsAsOldRelease(preset) ? [] : [`v=${VERSION}`];
+  const fields = [`playground=${preset.id}`, ...version, `seed=${preset.options.seed ?? DEFAULT_SEED}`];
   if (!isScript) fields.push(`run=${formatActions(actionsOf(runs[0]))}`);
   for (let i = 1; i < runs.length; i++) {
     const { parent, shared } = originOf(runs, i);
@@ -102,7 +108,9 @@ function playLink(fragment: string): OpenedLink {
     Array.from(fragment.matchAll(new RegExp(`[#&]${name}=([^&]*)`, "g")), ([, value]) => value);
   const [id = ""] = fields("playground");
   const [seed = DEFAULT_SEED] = fields("seed").map(parseNumber);
-  const preset = presetWith(id, seed);
+  const [version = fragment.includes("&") ? 1 : VERSION] = fields("v").map(parseNumber);
+  if (version > VERSION) throw new Error(`it has version ${version}, which needs a newer release`);
+  const preset = version < VERSION ? asInOldRelease(presetWith(id, seed)) : presetWith(id, seed);
   const script = framesOf(preset);
   const runs = playRuns(script, fields("run").at(0), fields("fork"));
   const [runIndex = runs.length - 1] = fields("on").map(parseNumber);

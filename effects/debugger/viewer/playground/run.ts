@@ -1,5 +1,6 @@
 // A playground run: the sequence of test cluster values that a list of actions produces.
 import type { NodeId } from "../../../../core/entry.ts";
+import type { ReplayOptions } from "../../../../core/etcd_quirks.ts";
 import { createCluster, type TestCluster, type TestClusterOptions } from "../../../checks/cluster/mod.ts";
 import { narrate, narrateAction } from "./narrate.ts";
 import type { Note } from "./note.ts";
@@ -26,6 +27,16 @@ export interface Frame {
 /** A first frame, and one frame for each action. */
 export type Run = readonly Frame[];
 
+/** The same setup with the reducer's behavior of release 0.17.0. */
+export function asInOldRelease<S extends Setup>(setup: S): S {
+  const raft: Partial<ReplayOptions> = { ...setup.options.raft, etcdSilence: true };
+  return { ...setup, options: { ...setup.options, raft } };
+}
+
+export function playsAsOldRelease({ options: { raft = {} } }: Setup): boolean {
+  return "etcdSilence" in raft;
+}
+
 export function firstFrame({ size, options, leader }: Setup, chapter: number | null): Frame {
   const cluster = createCluster(size, options);
   return { cluster: leader === undefined ? cluster : cluster.elect(leader), action: null, notes: [], chapter };
@@ -48,7 +59,12 @@ export function nextFrame(previous: Frame, action: Action, chapter: number | nul
 }
 
 /** The source of a `deno test` file that repeats the run and asserts its final state. */
-export function toDenoTest({ size, options, leader }: Setup, frames: readonly Frame[]): string {
+export function toDenoTest(setup: Setup, frames: readonly Frame[]): string {
+  const { size, options, leader } = setup;
+  // The mark is not a public option, so the compiler would reject it in an argument.
+  const isOld = playsAsOldRelease(setup);
+  const preamble = isOld ? [`  const options = ${literal(options)} as const; // as in raftfold 0.17.0`] : [];
+  const argument = isOld ? "options" : literal(options);
   const calls = leader === undefined ? [] : [`elect(${leader})`];
   let ticks = 0;
   for (const { action } of frames) {
@@ -65,7 +81,8 @@ export function toDenoTest({ size, options, leader }: Setup, frames: readonly Fr
     `import { createCluster } from ${literal("@raftfold/raftfold/testing")};`,
     "",
     `Deno.test("playground run", () => {`,
-    `  const cluster = createCluster(${size}, ${literal(options)})${calls.map((call) => `\n    .${call}`).join("")};`,
+    ...preamble,
+    `  const cluster = createCluster(${size}, ${argument})${calls.map((call) => `\n    .${call}`).join("")};`,
     "",
     `  assertEquals(cluster.leaders(), ${literal(cluster.leaders())});`,
     `  assertEquals(cluster.ids.map((id) => cluster.node(id).term), ${terms});`,
