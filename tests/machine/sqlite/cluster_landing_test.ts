@@ -237,6 +237,31 @@ Deno.test("an edit of a running node is repaired with default options, and a res
   assertEquals(await cluster.rows(2, "select cents from accounts where id = 4000"), [[4000]]);
 });
 
+Deno.test("a failed start and an archive count as no edit, and a failed start hides none", async () => {
+  await using cluster = await Cluster.running(scripted(), {}, [1]);
+  await cluster.send([OPEN]);
+  await cluster.close(1);
+  const path = `${cluster.directory(1)}/state-1.db`;
+  const failStart = () => managedOf(sqliteMachineOf(scripted(), cluster.directory(1)))?.close?.();
+  async function wasEdited() {
+    const managed = managedOf(sqliteMachineOf(scripted(), cluster.directory(1)));
+    const result = managed?.wasEdited?.();
+    await managed?.close?.();
+    return result;
+  }
+  const seconds = Math.floor(fs.statSync(path).mtimeMs / 1000);
+  fs.utimesSync(path, seconds, seconds);
+  assertEquals(await wasEdited(), false, "an archive");
+  // A kill leaves a WAL, and no note.
+  fs.rmSync(`${cluster.directory(1)}/closed`);
+  fs.writeFileSync(`${path}-wal`, new Uint8Array(32));
+  await failStart();
+  assertEquals(await wasEdited(), false, "a failed start after a kill");
+  fs.utimesSync(path, seconds - 60, seconds - 60);
+  await failStart();
+  assertEquals(await wasEdited(), true);
+});
+
 Deno.test("a statement's own mistake is an outcome, even beside an index that an operator has added", async () => {
   await using cluster = await Cluster.running(scripted(), {}, [1]);
   await cluster.node(1).compact();

@@ -190,7 +190,8 @@ export class FileStore implements Store {
     this.#readers.abortAll("the node has stopped");
     return this.#closing ??= Promise.all([this.#threads.close(), this.#reports.close(), this.#writer.close()]).then(
       () => {
-        if (this.#writer.node !== null) this.#files.noteClosed();
+        // The note would hide an edit that no node has learned of.
+        if (!this.#writer.transaction.wasEdited) this.#files.noteClosed();
         this.#files.unlock();
       },
     );

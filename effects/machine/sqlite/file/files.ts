@@ -75,7 +75,7 @@ export class DatabaseFiles {
       for (const number of numbers.slice(0, -1)) this.#keep(number);
       if (numbers.length === 0) this.#create();
       // A crash leaves the WAL, which a program that writes removes when it closes the database.
-      this.wasTouched = numbers.length > 0 && this.walBytes === 0 && this.#readNote() !== this.#fingerprint;
+      this.wasTouched = numbers.length > 0 && this.walBytes === 0 && !this.#matchesNote();
     } catch (error) {
       this.unlock();
       throw error;
@@ -99,7 +99,7 @@ export class DatabaseFiles {
     return numbersIn(this.directory, REPLACED).length > 0;
   }
 
-  /** Call after closing the database. Without the note, the next start only compares digests sooner. */
+  /** Call after closing the database. Without the note, the next start waits until its peers confirm its rows. */
   noteClosed(): void {
     O.tryCatch(() => fs.writeFileSync(join(this.directory, NOTE), this.#fingerprint, { mode: 0o600 }));
   }
@@ -142,8 +142,11 @@ export class DatabaseFiles {
     return `${this.#number} ${size} ${Math.floor(mtimeMs)}\n`;
   }
 
-  #readNote(): string | null {
-    return O.toNullable(O.tryCatch(() => fs.readFileSync(join(this.directory, NOTE), "utf8")));
+  /** An archive, such as one of `tar`, keeps only the whole seconds of a modification time. */
+  #matchesNote(): boolean {
+    const fingerprint = this.#fingerprint;
+    const note = O.tryCatch(() => fs.readFileSync(join(this.directory, NOTE), "utf8"));
+    return O.isSome(note) && [note.value, note.value.replace(/\d{3}\n$/, "000\n")].includes(fingerprint);
   }
 
   /** A WAL without its database counts too, because SQLite would apply it to a new one of that name. */
