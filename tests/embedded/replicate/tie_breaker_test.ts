@@ -182,16 +182,18 @@ describe("a tie-breaker", LANDING, () => {
     await clock.advance(3_000);
     wrong.subscribe((state) => seen.push(state));
     await run(startTieBreaker(options(3)));
-    const shown = new Set<unknown>();
+    const shown: unknown[] = [];
+    const show = (value: unknown) => shown.at(-1) === value || shown.push(value);
     for (let ms = 0; ms < 10_000; ms++) {
       await clock.advance(1);
       try {
-        shown.add(wrong.state);
+        show(wrong.state);
       } catch (error) {
-        shown.add((error as StoreError).reason);
+        show((error as StoreError).reason);
       }
     }
-    assertEquals([...shown], [1, "Aborted", 11]);
+    // It refuses while the tie-breaker is unreachable, serves while that one hashes, and refuses once it is outvoted.
+    assertEquals(shown, ["Aborted", 1, "Aborted", 11]);
     assertEquals(seen, [11]);
   });
 
