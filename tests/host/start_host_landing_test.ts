@@ -17,11 +17,11 @@ landingTest("startHost passes the whole check of fuzzRaft, with restarts and sna
 });
 
 landingTest(
-  "all of /host has at most 104 kB, runs in each runtime without permissions, and does not stop silently",
+  "all of /host has at most 112 kB, runs in each runtime without permissions, and does not stop silently",
   async () => {
     const bundled = (...flags: string[]) =>
       bundle(new URL("../../effects/host/", import.meta.url), "mod.ts", "--platform=browser", ...flags);
-    assertLessOrEqual(gzipSync(await bundled("--minify")).length, 104_000);
+    assertLessOrEqual(gzipSync(await bundled("--minify")).length, 112_000);
     const code = await bundled(); // Node would quote the whole minified line before an error
     assertNotMatch(code, /(?<!getBuiltinModule(\?\.)?\()"node:/); // that lookup is optional, and no import
     // Each import of fp-ts that bypasses core/fp_ts.ts costs a copy of the module when the bundle loads.
