@@ -85,7 +85,12 @@ Deno.test("the machine gets the indexes of the log", async () => {
 
 Deno.test("a log shows that its replicas have diverged, even to the corrected machine", async () => {
   const { lines, step } = recordLog();
-  await run("abcdefg", (id) => ({ step, snapshotEvery: 3, machine: id === 2 ? CHANGED : TEXT_MACHINE }));
+  // With other replies, the guard would stop the node before the run ends.
+  const silent: Machine = {
+    initial: "",
+    apply: (text, command, index) => TEXT_MACHINE.apply(text, command.replace("e", "E"), index),
+  };
+  await run("abcdefg", (id) => ({ step, snapshotEvery: 3, machine: id === 2 ? silent : TEXT_MACHINE }));
   assertMatch(errorOf(TEXT_MACHINE, lines), /replicas had diverged, because the snapshots of nodes 2 and [13] differ/);
 });
 
