@@ -15,7 +15,7 @@ const USES: Record<string, [args: string[], success: string]> = {
   "the reducer, test cluster, in-memory nodes": [[path("tests/examples/counter.ts")], "2 5 5"],
   "`startJob` with `local`": [[path("tests/examples/local_job.ts")], "working"],
   "a node with files and TCP": [[path("tests/installing/counter.mjs")], "[2,2]"],
-  "`raftfold replay`": [[path("effects/cli.ts"), "replay", "log.jsonl"], "1 won"],
+  "`raftfold replay`": [[path("effects/cli.ts"), "replay", "log.jsonl"], "becomes leader in term 1"],
   "`raftfold serve`": [[
     path("effects/cli.ts"),
     "serve",

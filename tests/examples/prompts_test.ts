@@ -80,6 +80,10 @@ if (Deno.build.os === "linux") {
   releaseTest("replay does not prompt if it may read only its log", () => {
     const cwd = prepare("data/app");
     writeFileSync(`${cwd}/data/app/log.jsonl`, '{"nodes":[1]}\n{"type":"Campaign"}');
-    return assertNoPrompt(cwd, [FILES[0], path("effects/cli.ts"), "replay", "data/app/log.jsonl"], "1 won");
+    return assertNoPrompt(
+      cwd,
+      [FILES[0], path("effects/cli.ts"), "replay", "data/app/log.jsonl"],
+      "becomes leader in term 1",
+    );
   });
 }

@@ -177,7 +177,7 @@ describe("the package from JSR", LANDING, () => {
     const vote = { type: "RequestVoteResponse", from: 2, to: 1, term: 1, granted: true };
     const lines = [{ nodes: [1, 2, 3] }, { node: 1, type: "Campaign" }, vote];
     await Deno.writeTextFile(`${project}/log.jsonl`, lines.map((line) => JSON.stringify(line)).join("\n"));
-    assertStringIncludes(await run([...CLI, "replay", "log.jsonl"]), "1 won");
+    assertStringIncludes(await run([...CLI, "replay", "log.jsonl"]), "becomes leader in term 1");
   });
 
   it("keeps a write on SQLite when the leader of three nodes is killed", RELEASE, async () => {
