@@ -1,5 +1,5 @@
 // `checkMachine` on the directory of a running node.
-import { assertEquals, assertThrows } from "@std/assert";
+import { assertMatch, assertThrows } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { checkMachine } from "../../../effects/logs/public.ts";
 import { Cluster } from "./cluster.ts";
@@ -21,8 +21,11 @@ Deno.test("checkMachine tries a release on a copy of a real database", { ignore:
   const faulty = scripted(ACCOUNTS, "update accounts set cents = 0; create unique index a on accounts (cents)");
   assertThrows(() => checkMachine(faulty, { directory }), Error, "UNIQUE constraint failed");
   const dated = scripted(ACCOUNTS, "alter table accounts add column at text; update accounts set at = datetime()");
-  const { replies } = checkMachine(dated, { directory, commands: [[["select count(at) from accounts"]]] });
-  assertEquals(replies, [[[2]]]);
+  const { replies } = checkMachine(dated, { directory, commands: [[["select * from accounts order by id"]]] });
+  assertMatch(JSON.stringify(replies), /^\[\[\[1,100,"[-\d :]{19}"\],\[2,200,"[-\d :]{19}"\]\]\]$/);
+  // Until the switch, the version in force would get this command.
+  const commands = [[["select count(at) from accounts"]]] as const;
+  assertThrows(() => checkMachine(dated, { directory, commands }), Error, "in version 1, which applies it");
 });
 
 Deno.test("checkMachine names the permissions that its copy needs", { ignore: hasAllPermissions }, async () => {
