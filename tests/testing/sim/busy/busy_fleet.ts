@@ -156,12 +156,15 @@ export class BusyFleet {
     });
   }
 
-  async #doSteps(...[signal, store, { pod, settings: { clock } }]: Parameters<BusyJob>): Promise<void> {
+  async #doSteps(...[signal, store, process]: Parameters<BusyJob>): Promise<void> {
+    const { pod, settings: { clock } } = process;
     if (store.state < this.saved) this.fail("Lasting Writes", `${pod.name} lacks step ${this.saved}`);
     while (!signal.aborted) {
       const blockMs = this.blocksInJob.at(0);
       if (blockMs !== undefined) await this.block(pod, blockMs).then(() => this.blocksInJob.shift());
-      this.saved = await store.dispatch(store.state + 1);
+      const step = await store.dispatch(store.state + 1);
+      // The code of a killed process runs on, but its writes no longer reach the disk, and nobody sees its replies.
+      if (!process.isDead) this.saved = step;
       if (this.blocksInJob.length === 0) await wait(500, clock, signal);
     }
   }
