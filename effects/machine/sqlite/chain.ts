@@ -5,7 +5,7 @@ import { reasonOf } from "../../base/reason.ts";
 import type { Codec } from "../codec.ts";
 import { FailedCommand } from "../failed_command.ts";
 import { orThrow } from "../machine_codecs.ts";
-import { QueryNotReleased } from "../query_not_released.ts";
+import { QueryNotReleased } from "../managed.ts";
 import { missingVersion } from "../versions/chain.ts";
 import { hashScriptsWithCase } from "./database/digest.ts";
 import type { Step } from "./database/migrate.ts";

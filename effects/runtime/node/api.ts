@@ -13,7 +13,7 @@ import { wait } from "../../base/clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
-import { QueryNotReleased } from "../../machine/query_not_released.ts";
+import { QueryNotReleased } from "../../machine/managed.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
 import { NO_OPTIONS, requestOptions } from "./contract/request_options.ts";
 import { MAY_STREAM } from "./replica/snapshots.ts";
