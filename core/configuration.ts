@@ -117,7 +117,7 @@ export function isEquivalent(a: ConfigurationIds, b: ConfigurationIds): boolean 
     sameIds(a.learners, b.learners) && sameIds(a.learnersNext, b.learnersNext) && a.autoLeave === b.autoLeave;
 }
 
-function sameIds(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+export function sameIds(a: readonly NodeId[], b: readonly NodeId[]): boolean {
   const left = ascending(a);
   const right = ascending(b);
   return left.length === right.length && left.every((id, i) => id === right[i]);

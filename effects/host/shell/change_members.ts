@@ -2,7 +2,7 @@
 // later turn.
 import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
-import { type ConfigurationIds, isJoint } from "../../../core/configuration.ts";
+import { type ConfigurationIds, isJoint, sameIds } from "../../../core/configuration.ts";
 import { NO_BYTES, type NodeId, proposal } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
@@ -50,7 +50,7 @@ export function* changeMembers(
   const changed = changeConfiguration(driver.node.configuration, change);
   if (E.isLeft(changed)) return invalid("One voter must remain.");
   const { voters } = changed.right.configuration;
-  if (!haveSameIds(voters, driver.node.configuration.voters)) {
+  if (!sameIds(voters, driver.node.configuration.voters)) {
     const running = yield* awaitMajority(driver, batch, voters);
     if (E.isLeft(running)) return running;
   }
@@ -82,14 +82,10 @@ function* awaitMajority(driver: Driver, batch: Batch, voters: readonly NodeId[])
     }
     yield "next turn";
     if (!isLeader(driver)) return failure("NotLeader");
-    const isUnchanged = haveSameIds(configuration.voters, driver.node.configuration.voters);
+    const isUnchanged = sameIds(configuration.voters, driver.node.configuration.voters);
     if (!isUnchanged || isJoint(driver.node.configuration)) return failure("ChangeInProgress");
   }
   return E.right(null);
-}
-
-function haveSameIds(a: readonly NodeId[], b: readonly NodeId[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id));
 }
 
 /**
