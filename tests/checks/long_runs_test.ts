@@ -94,7 +94,7 @@ releaseTest("a host that loses entries is named after more writes than are remem
   const { lines } = recordRun(3_000, 1);
   const restart = JSON.stringify({ node: 2, state: { term: 1, vote: 1, log: [{ term: 1 }] } });
   const [hint] = right(checkLog([...lines, restart])).hints;
-  assertEquals(hint.message, "node 2 restarts with a log that ends at index 1, but was told that index 3001 is stored");
+  assertEquals(hint.message, "node 2 restarts with a log that ends at index 1, but index 3001 was reported as stored");
 });
 
 describe("payloads that are logged by length and hash", () => {

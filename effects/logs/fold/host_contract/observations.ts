@@ -94,7 +94,7 @@ export const OBSERVATIONS: { readonly [Kind in ObservationKind]: Row<Mistake<Kin
   },
   "entries-lost": {
     says: ({ lastIndex, node, stored }) =>
-      `node ${node} restarts with a log that ends at index ${lastIndex}, but was told that index ${stored} is stored`,
+      `node ${node} restarts with a log that ends at index ${lastIndex}, but index ${stored} was reported as stored`,
     causes: [proven("entries")],
   },
   "acknowledged-entries-lost": {
