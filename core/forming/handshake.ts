@@ -160,4 +160,8 @@ export interface MachineDeclaration {
   readonly trial?: FinalTrial;
   /** Set by a follower that has run such a trial. */
   readonly result?: TrialResult;
+  /** Set if it has the option `release: "manual"`. */
+  readonly isManual?: boolean;
+  /** Set while a call of `release` is pending on it. */
+  readonly requestsSwitch?: boolean;
 }

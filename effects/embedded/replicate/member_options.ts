@@ -21,10 +21,11 @@ import { TLS_FILES } from "../../runtime/transport/tls/credentials.ts";
  *
  * @category Start here
  */
-export interface MemberOptions
-  extends
-    Partial<Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine" | "strictReplay">>,
-    Pick<TcpTransportOptions, "tls" | "insecure"> {
+export interface MemberOptions extends
+  Partial<
+    Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine" | "strictReplay" | "release">
+  >,
+  Pick<TcpTransportOptions, "tls" | "insecure"> {
   /**
    * This process's node id. If `cluster` is an array, its position there, starting at 1. A process that has lost its data
    * directory rejoins with a new `node.id`.

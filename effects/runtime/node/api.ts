@@ -26,6 +26,7 @@ import type { JobRecord } from "./leadership/job_record.ts";
 import { Respite } from "./respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import { findLeader, isRejected, LeaderCall } from "./admin/leader_call.ts";
+import { requestRelease } from "./admin/request_release.ts";
 import { requestTransfer, type TransferParts } from "./admin/request_transfer.ts";
 import { explainRejection } from "./forming/member_changes.ts";
 import { validateChanges } from "./forming/validate_changes.ts";
@@ -288,6 +289,11 @@ export class NodeHandle<Command, Reply, Query, Answer>
           : error
       ),
     ));
+  }
+
+  release(options: RequestOptions = {}): Promise<Either<ProposeError, number>> {
+    const { context, reads, releases, requests } = this.#parts;
+    return this.#answered(() => requestRelease({ ...context, reads, releases, requests }, this.#decode(options)));
   }
 
   compact(): Promise<number> {

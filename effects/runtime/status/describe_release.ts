@@ -23,11 +23,13 @@ export function describeRelease(facts: Facts): readonly string[] {
   if (newest <= inForce) return [];
   const name = `version ${newest} of the machine`;
   const unproven = machine?.waitsFor?.filter((id) => !outdated.includes(id)) ?? [];
+  const isReady = machine?.held === true && outdated.length + unproven.length === 0;
   const waitsFor = (ids: readonly number[], what: string): readonly string[] =>
     ids.length === 0 ? [] : [`${capital(name)} waits for ${nodesInWords(ids)} ${what}.`];
   return [
     ...waitsFor(outdated, "to be upgraded"),
     ...waitsFor(unproven, "to pass the trial of its migration"),
+    ...isReady ? [`${capital(name)} is held, so every node can be rolled back. To switch, run raftfold release.`] : [],
     ...describeActivity(facts, "trial", `in a trial of ${name}`),
     ...describeActivity(facts, "switch", `switching to ${name}`),
   ];

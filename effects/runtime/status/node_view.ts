@@ -21,7 +21,7 @@ const Volume = t.type({ freeBytes: t.number, totalBytes: t.number, reserveBytes:
 
 const MachineView = t.intersection([
   t.type({ version: t.number, oldestNeeded: t.number }),
-  t.partial({ activity: t.string, failure: t.string, waitsFor: t.array(t.number) }),
+  t.partial({ activity: t.string, failure: t.string, held: t.boolean, waitsFor: t.array(t.number) }),
 ]);
 
 /** The fields that the overview needs of a report's `status`. */

@@ -115,6 +115,7 @@ export const START_NODE_OPTIONS = {
     is: (machine) => typeof machine === "object" && machine !== null,
   }),
   strictReplay: BOOLEAN,
+  release: { name: '"automatic" or "manual"', is: (value) => value === "automatic" || value === "manual" },
 } satisfies OptionTable;
 
 const NO_CLIENTS = {};
@@ -137,6 +138,7 @@ export const NODE_DEFAULTS = {
   leaderPriority: 0,
   integrityCheckMs: 60_000,
   strictReplay: true,
+  release: "automatic" as const,
   maxWaiting: 100_000,
   maxCommandBytes: 8 * 1024 * 1024,
 };

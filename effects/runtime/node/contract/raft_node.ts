@@ -373,6 +373,12 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   setLeaderPriority(priority: number): void;
   /** Changes the membership through the leader. Resolves with the new configuration once the change is complete. */
   changeMembers(changes: MemberChanges, options?: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>>;
+  /**
+   * Switches the cluster to the version of its machine that `release: "manual"` holds back. Resolves with the version in force
+   * once this node has switched, or at once if no member has a newer one. Fails with `NotReleased` if a member lacks the
+   * release, or if a trial fails. After `Timeout`, a switch that has begun continues, and the call can be repeated.
+   */
+  release(options?: RequestOptions): Promise<Either<ProposeError, number>>;
   /** Takes a snapshot, compacts the log, and resolves with the snapshot's index. Rejects if the snapshot fails. */
   compact(): Promise<number>;
   /** Takes an online backup that contains every write acknowledged before the call. The caller must close the file. */
@@ -490,6 +496,8 @@ export interface MachineStatus {
   readonly oldestNeeded: number;
   /** The members that must get the newest release, and pass its trial, before the machine switches to it. */
   readonly waitsFor: readonly NodeId[];
+  /** Set while this node has a newer version that waits for `release()`. */
+  readonly held?: boolean;
   /** Set while this node tries `migrate` on a copy of its state, or makes requests wait for the switch. */
   readonly activity?: "trial" | "switch";
   /** Why this node's last trial of `migrate` has failed. */

@@ -143,6 +143,12 @@ export interface NodeSettings<Command, Reply, Query, Answer> extends LeaseOption
    * Default: true.
    */
   readonly strictReplay?: boolean;
+  /**
+   * When the cluster switches to the next version of its machine. With `"automatic"`, it does so once every member has passed
+   * its trial. If any member has `"manual"`, it also waits for `node.release()`, and until then every node can be rolled back.
+   * Default: `"automatic"`.
+   */
+  readonly release?: "automatic" | "manual";
 }
 
 /**

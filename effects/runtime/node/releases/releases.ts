@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import { awaitedVersion, type Blockers, blockersOf, isHeld } from "../../../../core/releases/hold.ts";
 import {
   type AppliedSwitch,
   awaitedMembers,
@@ -55,6 +56,15 @@ interface ReleasesParts extends TrialsParts {
 /** The reasons for which a request is rejected at its deadline, if it has not been sent. */
 const WAITED_REASONS: readonly WhyRejected[] = ["Aborted", "NoLeader"];
 
+const BLOCKERS: Readonly<Record<Blockers["type"], (members: readonly NodeId[]) => string>> = {
+  Failed: (members) => `Its \`migrate\` has failed. See the log of ${nodeList(members)}.`,
+  Outdated: (members) =>
+    `The switch waits until ${nodeList(members)} run${members.length === 1 ? "s" : ""} the same release.`,
+  Down: (members) => `The switch waits for the trial on ${nodeList(members)}, which this node cannot reach.`,
+};
+
+const HELD = "The release is held. To switch, call `node.release()` or run `raftfold release`.";
+
 export class Releases {
   readonly #parts: ReleasesParts;
   readonly #trials: Trials;
@@ -64,6 +74,8 @@ export class Releases {
   /** When this leader first saw that every member has the release. */
   #deployedAt: number | null = null;
   #hasServed = false;
+  /** The number of pending calls of `release`. */
+  #requestCount = 0;
   #declaredAt = -Infinity;
   /** Whether the machine is migrating its state at the entry of a switch. */
   #isSwitching = false;
@@ -78,7 +90,7 @@ export class Releases {
   /** The activity as the journal last saw it, and since when it has lasted. */
   #noted: { readonly phase: Migrating["phase"]; readonly at: number } | null = null;
   /** What the log has last said, so that each line appears once. */
-  #logged: { readonly awaited: string; readonly oldestNeeded: number };
+  #logged: { readonly awaited: string; readonly isReady: boolean; readonly oldestNeeded: number };
 
   constructor(parts: ReleasesParts) {
     this.#parts = parts;
@@ -93,7 +105,7 @@ export class Releases {
     this.#trials = trials;
     parts.cluster.onProfileChanged = () => trials.reviewResults();
     this.#viewReads = view === undefined ? null : new ViewReads({ ...parts, trials, view });
-    this.#logged = { awaited: "", oldestNeeded: parts.versions.all[0] };
+    this.#logged = { awaited: "", isReady: false, oldestNeeded: parts.versions.all[0] };
     parts.journal.poll(() => {
       const { failure } = trials;
       const what = `its trial of version ${this.#newest} of the machine has failed. ${failure?.replace(/\.$/, "")}`;
@@ -111,10 +123,19 @@ export class Releases {
       ...lastSwitch?.to === inForce && { since: lastSwitch.index },
       oldestNeeded: this.#oldestNeeded,
       waitsFor: awaitedMembers(this.#rollout),
+      ...this.#isHeld && { held: true },
       ...activity !== null && { activity },
       ...failure !== null && { failure },
       ...this.#haltsDeploy && { haltsDeploy: true },
     };
+  }
+
+  get inForce(): number {
+    return this.#parts.versions.inForce;
+  }
+
+  get awaitedVersion(): number {
+    return awaitedVersion(this.#rollout);
   }
 
   /** Whether this node may hold migrated copies of its state. */
@@ -139,20 +160,33 @@ export class Releases {
   get isSwitchDue(): boolean {
     const { all, inForce } = this.#parts.versions;
     // A new cluster has no rules before its first switch, which may precede the members' declarations.
-    return (inForce < all[0] || O.isSome(deployedSwitch(this.#rollout))) && this.#failedMembers.length === 0;
+    const isDeployed = inForce < all[0] || O.isSome(deployedSwitch(this.#rollout));
+    return isDeployed && this.#failedMembers.length === 0 && !this.#isHeld;
+  }
+
+  /** Lifts the hold until the returned function is called. */
+  request(): () => void {
+    const count = (change: number): void => {
+      this.#requestCount += change;
+      if (!this.#parts.signal.aborted) this.#declare();
+    };
+    count(1);
+    return () => count(-1);
+  }
+
+  /** Why the switch needs more than a call of `release`, or null. */
+  whyBlocked(): string | null {
+    const { engine: { node }, network } = this.#parts;
+    const down = node.configuration.members.filter((id) => id !== node.id && !network.isConnected(id));
+    const blockers = blockersOf(this.#rollout, { down, failed: this.#failedMembers });
+    return O.isNone(blockers) ? null : BLOCKERS[blockers.value.type](blockers.value.members);
   }
 
   /** Returns null if the version in force knows the command. */
   whyNotReleased(command: unknown): string | null {
     const { versions } = this.#parts;
     if (!versions.isTooNew(command)) return null;
-    const failed = this.#failedMembers;
-    const outdated = awaitedMembers({ ...this.#rollout, unproven: [] });
-    const cause = failed.length > 0
-      ? `Its \`migrate\` has failed. See the log of ${nodeList(failed)}.`
-      : outdated.length > 0
-      ? `The switch waits until ${nodeList(outdated)} run${outdated.length === 1 ? "s" : ""} the same release.`
-      : "The switch has not happened yet. Try again.";
+    const cause = this.whyBlocked() ?? (this.#isHeld ? HELD : "The switch has not happened yet. Try again.");
     return `The command needs version ${this.#newest} of the machine, which is not in force. ${cause}`;
   }
 
@@ -166,7 +200,7 @@ export class Releases {
     if (this.#parts.versions.inForce === this.#newest) return request;
     return request.then(E.mapLeft((error) => {
       const hasWaited = error.type === "Rejected" ? WAITED_REASONS.includes(error.reason) : error.type === "Timeout";
-      const isBusy = this.#activity !== null || O.isSome(dueSwitch(this.#rollout));
+      const isBusy = this.#activity !== null || (O.isSome(dueSwitch(this.#rollout)) && !this.#isHeld);
       if (!hasWaited || !isBusy || this.#parts.signal.aborted) return error;
       return { message: `The request has waited for \`migrate\` to version ${this.#newest} of the machine.`, ...error };
     }));
@@ -244,6 +278,19 @@ export class Releases {
     );
   }
 
+  get #isHeld(): boolean {
+    const { cluster, engine: { node }, network, settings, versions: { all, inForce } } = this.#parts;
+    if (inForce === this.#newest) return false;
+    const peers = node.configuration.members.filter((id) => id !== node.id);
+    const connected = peers.filter((id) => network.isConnected(id)).map((id) => cluster.machineOf(id));
+    return isHeld({
+      isManual: settings.release === "manual" || peers.some((id) => cluster.machineOf(id)?.isManual),
+      isUnborn: inForce < all[0] || (inForce === 0 && hasNoCommands(node.log)),
+      isRequested: this.#requestCount > 0 || connected.some((peer) => peer?.requestsSwitch),
+      hasBegun: this.#activity === "switch" || connected.some((peer) => peer?.trial !== undefined),
+    });
+  }
+
   get #rollout(): Rollout {
     const { cluster, recordUpdates, system, versions } = this.#parts;
     // A machine without a version may have the same `appVersion`, and would stop at the switch. For a member that has not
@@ -270,7 +317,7 @@ export class Releases {
     const { applier, clock, engine: { node }, settings: { electionMs }, versions: { all, inForce } } = this.#parts;
     if (node.role !== "leader" || inForce === all[all.length - 1]) return NO_PLAN;
     // Commands must not wait for a repair, or for a member that a joint change needs.
-    if (applier.corruption !== null || isJoint(node.configuration)) return NO_PLAN;
+    if (applier.corruption !== null || isJoint(node.configuration) || this.#isHeld) return NO_PLAN;
     const rollout = this.#rollout;
     const now = clock.now();
     this.#deployedAt = O.isSome(deployedSwitch(rollout)) ? this.#deployedAt ?? now : null;
@@ -303,14 +350,21 @@ export class Releases {
   }
 
   #declare(): void {
-    const { clock, cluster, versions } = this.#parts;
+    const { clock, cluster, settings, versions } = this.#parts;
     const before = cluster.machine;
     if (this.#switching.type === "Idle") this.#announced = null;
     const trial = this.#announced ?? undefined;
-    cluster.machine = { oldestNeeded: this.#oldestOwn, ...this.#trials.declaration, trial };
+    cluster.machine = {
+      oldestNeeded: this.#oldestOwn,
+      ...this.#trials.declaration,
+      trial,
+      ...settings.release === "manual" && { isManual: true },
+      ...this.#requestCount > 0 && { requestsSwitch: true },
+    };
     if (before === undefined || versions.inForce === this.#newest) return;
-    const { hasPassed, result } = cluster.machine;
-    const hasChanged = before.hasPassed !== hasPassed || before.trial !== trial || before.result !== result;
+    const { hasPassed, requestsSwitch, result } = cluster.machine;
+    const hasChanged = before.hasPassed !== hasPassed || before.trial !== trial || before.result !== result ||
+      before.requestsSwitch !== requestsSwitch;
     if (!hasChanged && clock.now() < this.#declaredAt + REDECLARE_MS) return;
     this.#declaredAt = clock.now();
     cluster.resendProfiles();
@@ -391,15 +445,17 @@ export class Releases {
 
   #logChanges(): void {
     const { logger, versions } = this.#parts;
-    const { oldestNeeded, version, waitsFor } = this.status;
+    const { held = false, oldestNeeded, version, waitsFor } = this.status;
     const awaited = waitsFor.join(", ");
     if (awaited !== "" && awaited !== this.#logged.awaited) {
       logger.log("info", "The machine's next version waits for members", { version, members: awaited });
     }
+    const isReady = held && awaited === "";
+    if (isReady && !this.#logged.isReady) logger.log("info", HELD, { version, next: this.#newest });
     if (oldestNeeded > this.#logged.oldestNeeded) {
       const unused = versions.all.filter((one) => one < oldestNeeded).join(", ");
       logger.log("info", "No member needs these versions of the machine, so you can delete them", { versions: unused });
     }
-    this.#logged = { awaited, oldestNeeded: Math.max(oldestNeeded, this.#logged.oldestNeeded) };
+    this.#logged = { awaited, isReady, oldestNeeded: Math.max(oldestNeeded, this.#logged.oldestNeeded) };
   }
 }

@@ -26,7 +26,7 @@ const TRIAL_RESULT = t.intersection([FINAL_TRIAL, t.partial({ hash: t.string })]
 const MACHINE = t.intersection([
   t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }),
   t.partial({ failedAt: NATURAL, hasPassed: t.boolean, trial: FINAL_TRIAL, result: TRIAL_RESULT }),
-  t.partial({ fields: t.readonlyArray(t.string) }),
+  t.partial({ fields: t.readonlyArray(t.string), isManual: t.boolean, requestsSwitch: t.boolean }),
 ]);
 
 const PROFILE: t.Type<Profile, unknown> = t.intersection([

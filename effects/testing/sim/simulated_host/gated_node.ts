@@ -28,6 +28,7 @@ export function gatedNode<Command, Reply, Query, Answer>(
     setLeaderPriority: (priority) => node.setLeaderPriority(priority),
     transferLeadership: (to, options) => passed(() => node.transferLeadership(to, options)),
     changeMembers: (changes, options) => passed(() => node.changeMembers(changes, options)),
+    release: (options) => passed(() => node.release(options)),
     compact: () => passed(() => node.compact()),
     backup: (options) => passed(() => node.backup(options)),
     repairFrom: node.repairFrom?.bind(node),

@@ -239,6 +239,7 @@ function nodeOf(host: Host, cluster: FakeCluster): Node {
     barrier: unused,
     now: unused,
     resetTime: unused,
+    release: unused,
     status: unused,
     events: unused,
     watch: unused,
