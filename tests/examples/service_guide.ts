@@ -3,7 +3,8 @@ import { codeBlocksOf } from "../host/manual_programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { filesIn } from "./lessons.ts";
 
-/** Returns their directory. `server2.ts` and `server3.ts` are the later releases. `edit` patches all servers. */
+/** Returns their directory. `server2.ts` and `server3.ts` are the later releases, and `held2.ts` and `held3.ts` a held one and its undoing.
+ * `edit` patches all servers. */
 export function saveServiceGuide(edit = (server: string): string => server): string {
   const guide = filesIn("docs/guides/service.md");
   const server = guide["server.ts"];
@@ -13,6 +14,7 @@ export function saveServiceGuide(edit = (server: string): string => server): str
   const serverOf = (version: number, afterStart: string): string =>
     server.replace("./auction.ts", `./auction${version}.ts`)
       .replace("async function* ", `${afterStart}$&`);
+  const held = (code: string): string => code.replace("  stateMachine:", '  release: "manual",\n$&');
   const files = {
     ...guide,
     "auction3.ts": auction3,
@@ -20,6 +22,8 @@ export function saveServiceGuide(edit = (server: string): string => server): str
     "follow.ts": follow,
     "server.ts": edit(server),
     "server2.ts": edit(serverOf(2, "")),
+    "held2.ts": edit(held(serverOf(2, ""))),
+    "held3.ts": edit(held(server.replace("./auction.ts", "./undo.ts"))),
     "server3.ts": edit(serverOf(3, deliver).replace("import { auction,", "$& deliverSales,")),
   };
   const directory = tempDirectory();

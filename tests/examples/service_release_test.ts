@@ -183,3 +183,27 @@ async function* watchAmounts(port: number, lot: number): AsyncGenerator<number, 
     if (line !== "") yield JSON.parse(line.slice("data: ".length)).amount;
   }
 }
+
+releaseTest("the service guide's release is held, rolled back, switched and undone", async () => {
+  const { get, monitors, post, raftfold, start, stop } = await serviceCluster();
+  const deploy = async (server: string): Promise<void> => {
+    for (const id of IDS) {
+      await stop(id);
+      await start(id, server);
+    }
+  };
+  const release = () => raftfold(`release --http localhost:${monitors[1]} --token-file secrets/token`);
+  await Promise.all(IDS.map((id) => start(id, "server.ts")));
+  const lot = await post(1, "/open?seconds=600");
+  for (const [amount, server] of ["held2.ts", "server.ts", "held2.ts"].entries()) {
+    await deploy(server);
+    assertEquals(await post(1, bidOn(lot, amount + 1), server + amount), "accepted");
+    assertEquals((await get(3, lot)).amount, amount + 1);
+  }
+  await release();
+  assertEquals((await get(3, lot)).price, 3);
+  await deploy("held3.ts");
+  await release();
+  assertEquals((await get(3, lot)).amount, 3);
+  await Promise.all(IDS.map(stop));
+});

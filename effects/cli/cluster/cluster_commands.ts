@@ -11,8 +11,10 @@ import { type AnyCommand, type CliCommand, command } from "../command.ts";
 import {
   backupOptions,
   doctorOptions,
+  membersOptions,
   readVariable,
   recoverOptions,
+  releaseOptions,
   restoreOptions,
   serveOptions,
   startOptions,
@@ -86,6 +88,41 @@ export const backupCommand: CliCommand<typeof backupOptions> = command({
   load: async () => (await import("./backup.ts")).backup,
 });
 
+const ACTION_RULE =
+  "A change needs a node whose `monitor` option has `admin: true`. Run it on that node's machine, or " +
+  "with the token over TLS. Ending the command does not cancel the change.";
+
+export const membersCommand: CliCommand<typeof membersOptions> = command({
+  name: "members",
+  summary: "list, add or remove the members of a running cluster",
+  description:
+    "Lists the members, or changes them in one step. Each option may be repeated. Start a new node with an " +
+    "unused id and `join: true` before you add it; the command returns when it has caught up. Stop a removed node " +
+    `only after the command has succeeded.\n\n${ACTION_RULE}`,
+  examples: [
+    "deno run -A effects/cli.ts members --http 127.0.0.1:9001",
+    "deno run -A effects/cli.ts members --http 127.0.0.1:9001 --remove 3",
+    "deno run -A effects/cli.ts members --http db1:9001 --add 4=db4:7001 --tls-ca ca.pem --token-file token",
+  ],
+  parameters: membersOptions,
+  load: async () => (await import("./members.ts")).members,
+});
+
+export const releaseCommand: CliCommand<typeof releaseOptions> = command({
+  name: "release",
+  summary: "switch a service to the version that it holds back",
+  description:
+    'Ends the hold of the node option `release: "manual"`, and returns when the cluster has switched to the ' +
+    "newest version of its machine. After that, no node can be rolled back. It fails with exit code 1 if a member " +
+    `lacks the release, or if a trial of the migration fails.\n\n${ACTION_RULE}`,
+  examples: [
+    "deno run -A effects/cli.ts release --http 127.0.0.1:9001",
+    "deno run -A effects/cli.ts release --http db1:9001 --tls-ca ca.pem --token-file token --json",
+  ],
+  parameters: releaseOptions,
+  load: async () => (await import("./release.ts")).release,
+});
+
 export const restoreCommand: CliCommand<typeof restoreOptions> = command({
   name: "restore",
   summary: "start a new cluster from a backup",
@@ -157,6 +194,8 @@ export const clusterCommands: readonly AnyCommand[] = [
   tieBreakerCommand,
   statusCommand,
   doctorCommand,
+  membersCommand,
+  releaseCommand,
   backupCommand,
   restoreCommand,
   recoverCommand,

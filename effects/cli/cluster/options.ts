@@ -25,6 +25,7 @@ import {
   json,
   negatedFlag,
   optional,
+  repeated,
   required,
   type ValuesOf,
   withDefault,
@@ -127,6 +128,37 @@ export const backupOptions = {
 };
 
 export type BackupOptions = ValuesOf<typeof backupOptions>;
+
+/** How a command that changes the cluster reaches its node. */
+const actionOptions = {
+  http: required("<host:port>", "the address of any node's monitor", address),
+  tokenFile: backupOptions.tokenFile,
+  waitSeconds: withDefault("<seconds>", "how long to wait for the result", integer({ min: 1, max: 86_400 }), "1800"),
+  insecure: flag("send the token to another machine without TLS"),
+  ...tlsOptions,
+  json,
+};
+
+/** Parses `4=host:port`. A default id could name a running member. */
+const newMember: Parser<readonly [NodeId, Address]> = (text) =>
+  text.includes("=")
+    ? parseMember(0, text)
+    : E.left(`expected an id and an address such as 4=host:port, got "${text}"`);
+
+export const membersOptions = {
+  add: repeated("<id=host:port>", "add a running node as a voter, given its peer address", newMember),
+  learner: repeated("<id=host:port>", "add a running node as a learner, or make a voter a learner", newMember),
+  promote: repeated("<id>", "make a learner a voter", positive),
+  remove: repeated("<id>", "remove a node", positive),
+  force: flag("change the members even if the leader cannot reach a majority of the resulting voters"),
+  ...actionOptions,
+};
+
+export type MembersOptions = ValuesOf<typeof membersOptions>;
+
+export const releaseOptions = actionOptions;
+
+export type ReleaseOptions = ValuesOf<typeof releaseOptions>;
 
 export const restoreOptions = {
   file: argument("<file>", "the backup, which may be gzipped, or - for standard input", text),

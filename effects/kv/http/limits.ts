@@ -18,6 +18,3 @@ export const DEFAULT_LIMITS: HttpLimits = {
   maxOperations: 1_000,
   maxWatchedSize: 65_536,
 };
-
-/** The maximum body size of administrative requests. */
-export const MAX_JSON_SIZE = 65_536;

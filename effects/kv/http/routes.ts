@@ -4,7 +4,7 @@ import { type Endpoint, isReading, type RouteMatch } from "../../runtime/http/fr
 import { endpoint, FOR_ADMINS, MONITORING_ENDPOINTS } from "../../runtime/monitor/routes.ts";
 import { getMembers } from "../../runtime/monitor/status.ts";
 import type { Service } from "./call.ts";
-import { deleteMember, postMembers, postTimeReset, postTransfer } from "./endpoints/members.ts";
+import { deleteMember, postMembers, postTimeReset, postTransfer } from "../../runtime/monitor/actions.ts";
 import { deleteKv, deleteRaw, getKv, getRaw, putKv, putRaw } from "./endpoints/stored_value.ts";
 import { getScan, onlyReads, postRaw } from "./endpoints/scan.ts";
 import { postTransaction } from "./endpoints/transaction.ts";
@@ -41,7 +41,7 @@ export const ENDPOINTS: readonly Endpoint<Service>[] = [
   KV,
   MEMBER,
   ...MONITORING_ENDPOINTS,
-  endpoint("/members", { GET: withPreconditions(getMembers), POST: withPreconditions(postMembers) }, {
+  endpoint<Service>("/members", { GET: withPreconditions(getMembers), POST: withPreconditions(postMembers) }, {
     rights: (method) => isReading(method) ? "read" : "admin",
   }),
   endpoint("/transfer", { POST: withPreconditions(postTransfer) }, FOR_ADMINS),

@@ -154,6 +154,6 @@ const UNKNOWN_CLIENT = problem(
 const FORBIDDEN_PLAINTEXT = problem(
   403,
   "Forbidden",
-  "A backup has all the data, so it leaves this machine only over TLS. Give the HTTP port a certificate " +
-    "(`tls` in `monitor`, or --client-tls-cert), take the backup over loopback, or pass --insecure to `backup`.",
+  "Another machine may take a backup or change the cluster only over TLS. Give the HTTP port a certificate " +
+    "(`tls` in `monitor`, or --client-tls-cert), send the request over loopback, or pass --insecure to the command.",
 );

@@ -53,7 +53,7 @@ export interface Endpoint<Service> {
   readonly handlers: ReadonlyMap<string, HttpHandler<Service>>;
   /** Whether it is served without the token, as health probes are. */
   readonly isPublic?: boolean;
-  /** Whether its responses cross the network only over TLS, unless the user opts out. */
+  /** Whether its requests that need admin rights cross the network only over TLS, unless the user opts out. */
   readonly isConfidential?: boolean;
   /** The rights that a request needs. Default: `read` for `GET` and `HEAD`, otherwise `write`. */
   readonly rights?: (method: string, query: string) => Need | undefined;
@@ -103,7 +103,7 @@ export function frontEnd<Service extends HttpService>(
     let result: Either<HttpProblem, Response>;
     try {
       const needed = rightsNeeded(request, query, endpoint);
-      const isConfidential = isConfidentialRequest(request, endpoint);
+      const isConfidential = needed === "admin" && endpoint?.isConfidential === true;
       const denied = policy.check({ request, authority, connection, needed, isConfidential });
       result = O.isSome(denied)
         ? E.left(denied.value)
@@ -131,11 +131,6 @@ export function frontEnd<Service extends HttpService>(
 function rightsNeeded<Service>(request: Request, query: string, endpoint: Endpoint<Service> | undefined): Need {
   if (endpoint?.isPublic || isPreflight(request)) return "none";
   return endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
-}
-
-/** The response to a CORS preflight has no content. */
-function isConfidentialRequest<Service>(request: Request, endpoint: Endpoint<Service> | undefined): boolean {
-  return endpoint?.isConfidential === true && !isPreflight(request);
 }
 
 function stackOf(thrown: unknown): string {

@@ -1,26 +1,31 @@
-// Implements the `monitor` option: RaftKV's monitoring routes for any node.
+// Implements the `monitor` option: RaftKV's monitoring routes for any node, and the actions of an operator.
 //
 // Only a node with that option loads this module, so that other programs do not pay for an HTTP server.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import * as TE from "fp-ts/lib/TaskEither.js";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { expiryAlarm } from "../diagnosis/observation.ts";
 import { allowedHosts, announcedAddresses, withConfiguredHost } from "../http/announced_addresses.ts";
 import { type ClientSecurity, loadSecurity } from "../http/client_security.ts";
 import { withPreconditions } from "../http/conditions.ts";
+import { type Endpoint, type HttpHandler, isReading } from "../http/front_end.ts";
+import { problem } from "../http/http_problem.ts";
 import { REQUEST_LIMITS } from "../http/limits.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { countingLogger } from "../../base/logging/recurring.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import { StartFailure } from "../node/contract/failures.ts";
+import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
 import { isLoopback, parseAddress, parseReachable } from "../transport/address.ts";
+import { type OperatedNode, postMembers, postRelease } from "./actions.ts";
 import { expiryGauge, NodeHistograms } from "./node_metrics.ts";
 import { nodeHandler, type Routes } from "./node_server.ts";
 import type { MonitorOptions } from "../node/contract/monitor_options.ts";
-import { endpoint, MONITORING_ENDPOINTS } from "./routes.ts";
+import { endpoint, type EndpointOptions, MONITORING_ENDPOINTS } from "./routes.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
 import { getMembers } from "./status.ts";
 import { ProcessPort } from "./while_waiting.ts";
@@ -30,15 +35,34 @@ export type MonitorSettings = Pick<
   "clients" | "clock" | "logger" | "meters" | "monitor"
 >;
 
-const ENDPOINTS = [...MONITORING_ENDPOINTS, endpoint("/members", { GET: withPreconditions(getMembers) })];
+type ServedNode = MonitoredNode & OperatedNode & Pick<RaftNode<never, unknown, never, unknown>, "release">;
+type Service = NodeService<ServedNode>;
 
-const ROUTES: Routes<NodeService> = {
-  endpoints: ENDPOINTS,
-  findEndpoint(path) {
-    const endpoint = ENDPOINTS.find(({ route }) => route === path);
-    return endpoint && { endpoint, parts: [] };
-  },
-};
+/** A request that changes the cluster has the rule of a backup: it is local, or has the full token over TLS. */
+const ACTION: EndpointOptions = { rights: (method) => isReading(method) ? "read" : "admin", isConfidential: true };
+
+const NOT_ENABLED = problem(
+  403,
+  "Forbidden",
+  "This monitor may not change the cluster. To allow that, start the node with monitor: { listen, admin: true }.",
+);
+
+function routesOf({ admin = false }: MonitorOptions): Routes<Service> {
+  const action = (handler: HttpHandler<Service>): HttpHandler<Service> =>
+    admin ? withPreconditions(handler) : () => TE.left(NOT_ENABLED);
+  const endpoints: readonly Endpoint<Service>[] = [
+    ...MONITORING_ENDPOINTS,
+    endpoint("/members", { GET: withPreconditions(getMembers), POST: action(postMembers) }, ACTION),
+    endpoint("/release", { POST: action(postRelease) }, ACTION),
+  ];
+  return {
+    endpoints,
+    findEndpoint(path) {
+      const endpoint = endpoints.find(({ route }) => route === path);
+      return endpoint && { endpoint, parts: [] };
+    },
+  };
+}
 
 /** The monitoring server of a process, which can outlive a node. */
 export class Monitor {
@@ -95,7 +119,7 @@ export class Monitor {
   }
 
   /** Serves `node` instead of any earlier one. Resolves with the error if the port cannot be bound. */
-  async serve(node: MonitoredNode): Promise<StartFailure | undefined> {
+  async serve(node: ServedNode): Promise<StartFailure | undefined> {
     const { advertise, hosts, insecure, listen, origins } = this.#options;
     const { readToken, tls, token, validity } = this.#security;
     const { handle } = nodeHandler({
@@ -112,7 +136,7 @@ export class Monitor {
       limits: REQUEST_LIMITS,
       logger: this.#logger,
       metrics: () => [...this.#histograms.metrics(), expiryGauge("client", validity()?.to)],
-    }, ROUTES);
+    }, routesOf(this.#options));
     const server = await this.port.serve(handle);
     if (E.isLeft(server)) {
       return new StartFailure({ type: "Transport", message: `Cannot start the monitor: ${server.left.message}` });

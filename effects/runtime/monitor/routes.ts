@@ -7,7 +7,7 @@ import { getCluster, getStatusPage } from "./overview.ts";
 import type { NodeService } from "./service.ts";
 import { getDiagnosis, getHealth, getLeader, getLive, getMetrics, getReady, getStatus } from "./status.ts";
 
-type EndpointOptions = Omit<Endpoint<never>, "handlers" | "route">;
+export type EndpointOptions = Omit<Endpoint<never>, "handlers" | "route">;
 
 export const FOR_ADMINS: EndpointOptions = { rights: () => "admin" };
 

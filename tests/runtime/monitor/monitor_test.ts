@@ -115,7 +115,7 @@ describe("the monitor option", { ignore: !isGranted("net", "read", "write", "env
       assertEquals(await codes(path), [401, 200, 200], path);
     }
     assertEquals(await codes("/backup"), [401, 403, 200]);
-    assertEquals(await codes("/members", { method: "POST", body: "{}" }), [401, 403, 405]);
+    assertEquals(await codes("/members", { method: "POST", body: "{}" }), [401, 403, 403]);
     assertEquals(await codes("/transfer", { method: "POST", body: "{}" }), [401, 403, 404]);
   });
 

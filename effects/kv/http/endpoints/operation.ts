@@ -11,7 +11,7 @@ import { exactly, integerBetween } from "../../../base/input/json.ts";
 import type { Executed, Lifetime, TransactionStep } from "../../machine/command.ts";
 import { throwUnexpectedReply } from "../call.ts";
 import { expiryOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "../expiry.ts";
-import { JsonBytes, jsonOf } from "../json_body.ts";
+import { JsonBytes, jsonOf } from "../json_bytes.ts";
 interface Keyed {
   readonly key: Bytes;
 }

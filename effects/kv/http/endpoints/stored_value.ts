@@ -18,7 +18,7 @@ import { type Call, type HttpResult, propose, read, throwUnexpectedReply } from 
 import { bytesOf, familyOf, stringOf } from "../encoding.ts";
 import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../../../runtime/http/conditions.ts";
 import { EXPIRES_HEADER, EXPIRY_PARAMETERS, parseExpiry } from "../expiry.ts";
-import { parseBody } from "../json_body.ts";
+import { parseBody } from "../../../runtime/http/json_body.ts";
 
 export interface ValueKey {
   readonly cf: ColumnFamily;

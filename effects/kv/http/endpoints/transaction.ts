@@ -22,7 +22,8 @@ import { exactly } from "../../../base/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Executed, Expectation } from "../../machine/command.ts";
 import { type Call, type HttpResult, propose, throwUnexpectedReply } from "../call.ts";
-import { JsonBytes, withJson } from "../json_body.ts";
+import { withJson } from "../../../runtime/http/json_body.ts";
+import { JsonBytes } from "../json_bytes.ts";
 import { type CompiledOperation, compileOperation, Operation } from "./operation.ts";
 
 /** A precondition: the key has this value, exists, or does not exist. */

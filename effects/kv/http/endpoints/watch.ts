@@ -15,7 +15,7 @@ import { type AllDeleted, type KeyChange, keyChanges } from "../../machine/key_c
 import type { ColumnFamily } from "../../store/pair.ts";
 import type { Call, HttpResult, KvNode } from "../call.ts";
 import { bytesOf, type Encoding, familyOf } from "../encoding.ts";
-import { jsonOf } from "../json_body.ts";
+import { jsonOf } from "../json_bytes.ts";
 import type { KvCommand, KvReply } from "../../machine/command.ts";
 import type { WatchEvent } from "../../../runtime/node/contract/raft_node.ts";
 

@@ -9,8 +9,8 @@ import { TLS_FILES, type TlsFiles } from "../../transport/tls/credentials.ts";
 export type TokenSource = string | { readonly file: string } | { readonly env: string };
 
 /**
- * Configures the HTTP server for a node's probes, metrics and status page, and for the commands `status`, `doctor` and
- * `backup`.
+ * Configures the HTTP server for a node's probes, metrics and status page, and for the commands `status`, `doctor`,
+ * `backup`, `members` and `release`.
  *
  * @category Running a node
  */
@@ -21,9 +21,14 @@ export interface MonitorOptions {
   readonly advertise?: Address;
   /** The bearer token for everything but the probes. It must be the same on every node. Default: none. */
   readonly token?: TokenSource;
-  /** A second token, which allows everything but a backup. It needs `token`. Default: none. */
+  /** A second token, which allows neither a backup nor a change. It needs `token`. Default: none. */
   readonly readToken?: TokenSource;
-  /** Serves other machines without `token`, and sends them backups without `tls`. Default: false. */
+  /**
+   * Lets the commands `members` and `release` change the cluster. Like a backup, they need `token` if there is one, and `tls`
+   * if they come from another machine. Default: false.
+   */
+  readonly admin?: boolean;
+  /** Serves other machines without `token`, and allows them backups and changes without `tls`. Default: false. */
   readonly insecure?: boolean;
   /**
    * `Host` names to serve without a token, or `*` for all. The check prevents DNS rebinding. Default: loopback names
@@ -56,6 +61,7 @@ export const MONITOR: OptionType = {
     advertise: STRING,
     token: TOKEN_SOURCE,
     readToken: TOKEN_SOURCE,
+    admin: BOOLEAN,
     insecure: BOOLEAN,
     hosts: STRINGS,
     origins: STRINGS,

@@ -1,21 +1,33 @@
-// Administration: membership changes, leadership transfer and resetting the log time. Each responds when the change is
+// The routes with which an operator changes a cluster, for RaftKV and for a monitor with `admin`. Each responds when the change is
 // complete. After a timeout, the change may still complete.
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
-import type { NodeId } from "../../../../core/entry.ts";
-import { badRequest, type HttpProblem, problem, quote } from "../../../runtime/http/http_problem.ts";
-import { both, enumParameter, parseQuery } from "../../../runtime/http/query_string.ts";
-import { jsonReply } from "../../../runtime/http/reply.ts";
-import { exactly } from "../../../base/input/json.ts";
-import { callNode } from "../../../runtime/monitor/service.ts";
-import type { MemberChanges, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
-import type { Address } from "../../../runtime/storage/storage.ts";
-import { parseAddress } from "../../../runtime/transport/address.ts";
-import type { Call, HttpResult } from "../call.ts";
-import { optionsOf, withJson } from "../json_body.ts";
-import { MAX_JSON_SIZE } from "../limits.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
+import { both, enumParameter, parseQuery } from "../http/query_string.ts";
+import { jsonReply } from "../http/reply.ts";
+import { exactly } from "../../base/input/json.ts";
+import { callNode, type NodeCall } from "./service.ts";
+import type { MemberChanges, RaftNode, RequestOptions } from "../node/contract/raft_node.ts";
+import type { Address } from "../storage/storage.ts";
+import { parseAddress } from "../transport/address.ts";
+import { optionsOf, withJson } from "../http/json_body.ts";
+import type { HttpResult } from "./status.ts";
+
+/** The methods of a node that these routes use. A program's own wrapper of a RaftKV node may lack the optional ones. */
+export type OperatedNode =
+  & Pick<AnyNode, "changeMembers" | "id" | "status" | "transferLeadership">
+  & Partial<Pick<AnyNode, "resetTime">>;
+
+type AnyNode = RaftNode<never, unknown, never, unknown>;
+type ActionCall = NodeCall<OperatedNode>;
+
+const MAX_JSON_SIZE = 65_536;
+
+/** A new member may take hours to catch up, and a migration to run. */
+const MAX_ACTION_MS = 86_400_000;
 
 /** Peer addresses by node id. */
 type AddressesBody = Readonly<Record<string, Address>>;
@@ -31,14 +43,24 @@ interface TransferBody {
   readonly to?: NodeId;
 }
 
-export function postMembers(call: Call): HttpResult {
-  return withJson(call, ChangesBody, MAX_JSON_SIZE, (body, options) => {
+export function postMembers(call: ActionCall): HttpResult {
+  return withJson(withLongTimeout(call), ChangesBody, MAX_JSON_SIZE, (body, options) => {
     const changes = changesOf(body);
     return isEmpty(changes) ? TE.left(NO_CHANGE) : changeMembers(call, changes, options);
   }, ["force"]);
 }
 
-export function deleteMember(call: Call): HttpResult {
+export function postRelease(call: NodeCall<Pick<AnyNode, "id" | "release" | "status">>): HttpResult {
+  const previous = call.service.node.status().machine?.version;
+  return pipe(
+    TE.fromEither(optionsOf(withLongTimeout(call))),
+    TE.flatMap((options) =>
+      callNode(call, "write", (node) => node.release(options), (version) => E.right(jsonReply({ previous, version })))
+    ),
+  );
+}
+
+export function deleteMember(call: ActionCall): HttpResult {
   const [idText] = call.parts;
   const memberId = pipe(parseId(idText), E.fromNullable(invalidId(idText)));
   return pipe(
@@ -47,7 +69,7 @@ export function deleteMember(call: Call): HttpResult {
   );
 }
 
-export function postTransfer(call: Call): HttpResult {
+export function postTransfer(call: ActionCall): HttpResult {
   return withJson(call, TransferBody, MAX_JSON_SIZE, ({ to }, options) =>
     callNode(
       call,
@@ -57,7 +79,7 @@ export function postTransfer(call: Call): HttpResult {
     ));
 }
 
-export function postTimeReset(call: Call): HttpResult {
+export function postTimeReset(call: ActionCall): HttpResult {
   const resetTime = call.service.node.resetTime?.bind(call.service.node);
   if (resetTime === undefined) return TE.left(problem(501, "NotUnderstood", "This node has no resetTime method."));
   return pipe(
@@ -69,7 +91,13 @@ export function postTimeReset(call: Call): HttpResult {
   );
 }
 
-function changeMembers(call: Call, changes: MemberChanges, options: RequestOptions): HttpResult {
+/** Lets `timeoutMs` exceed the server's limit for ordinary requests. */
+function withLongTimeout<Node>(call: NodeCall<Node>): NodeCall<Node> {
+  const { service } = call;
+  return { ...call, service: { ...service, limits: { ...service.limits, maxTimeoutMs: MAX_ACTION_MS } } };
+}
+
+function changeMembers(call: ActionCall, changes: MemberChanges, options: RequestOptions): HttpResult {
   const force = pipe(
     parseQuery(call.query, ["timeoutMs", "force"]),
     E.flatMap((parameters) => enumParameter(parameters, "force", ["false", "true"])),

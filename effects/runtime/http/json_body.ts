@@ -3,31 +3,25 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import * as t from "io-ts";
+import type * as t from "io-ts";
 import { parseJson } from "../../base/parse_json.ts";
 import type { Bytes } from "../../../core/entry.ts";
-import { fromBase64, toBase64 } from "../../base/bytes.ts";
-import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
-import { both, parseQuery } from "../../runtime/http/query_string.ts";
-import { writeOptions } from "../../runtime/http/request_options.ts";
-import { isBase64 } from "../../base/input/json.ts";
-import type { RequestOptions } from "../../runtime/node/contract/raft_node.ts";
-import { isInstance } from "../../base/realm.ts";
-import type { Call, HttpResult } from "./call.ts";
-import { type Encoding, stringOf } from "./encoding.ts";
-
-const ENCODER = new TextEncoder();
+import { badRequest, type HttpProblem, problem } from "./http_problem.ts";
+import { both, parseQuery } from "./query_string.ts";
+import { writeOptions } from "./request_options.ts";
+import type { RequestOptions } from "../node/contract/raft_node.ts";
+import type { HttpCall, HttpService } from "./front_end.ts";
 
 const DECODER = new TextDecoder("utf-8", { fatal: true });
 
 /** Handles a write with a JSON body of at most `max` bytes: validates the body and the options, then calls `use`. */
 export function withJson<A>(
-  call: Call,
+  call: HttpCall<HttpService>,
   codec: t.Type<A>,
   max: number,
-  use: (body: A, options: RequestOptions) => HttpResult,
+  use: (body: A, options: RequestOptions) => TE.TaskEither<HttpProblem, Response>,
   extraParameters: readonly string[] = [],
-): HttpResult {
+): TE.TaskEither<HttpProblem, Response> {
   const { request, service: { admission } } = call;
   return pipe(
     both(optionsOf(call, extraParameters), requireJson(request)),
@@ -41,7 +35,10 @@ export function withJson<A>(
 }
 
 /** Parses the options of a write. The caller parses `extraParameters`. */
-export function optionsOf(call: Call, extraParameters: readonly string[] = []): Either<HttpProblem, RequestOptions> {
+export function optionsOf(
+  call: HttpCall<HttpService>,
+  extraParameters: readonly string[] = [],
+): Either<HttpProblem, RequestOptions> {
   return pipe(
     parseQuery(call.query, ["timeoutMs", ...extraParameters]),
     E.flatMap((parameters) => writeOptions(call, parameters)),
@@ -76,22 +73,3 @@ function requireJson(request: Request): Either<HttpProblem, void> {
 
 const ACCEPTED: Either<HttpProblem, void> = E.right(undefined);
 const WRONG_CONTENT_TYPE = problem(415, "UnsupportedMediaType", "Content-Type must be application/json.");
-
-export function jsonOf(bytes: Bytes, encoding: Encoding): string | { readonly base64: string } {
-  const text = stringOf(bytes, encoding);
-  return E.isRight(text) ? text.right : { base64: toBase64(bytes) };
-}
-
-/** A key or value in JSON: a string, or `{"base64": "…"}` for bytes that are not valid UTF-8. */
-export const JsonBytes: t.Type<Bytes> = new t.Type(
-  "JsonBytes",
-  (value): value is Bytes => isInstance(value, Uint8Array),
-  (value, context) => {
-    if (typeof value === "string" && value.isWellFormed()) return t.success(ENCODER.encode(value));
-    const { base64, ...others } = Object(value);
-    return isBase64(base64) && Object.keys(others).length === 0
-      ? t.success(fromBase64(base64))
-      : t.failure(value, context, 'must be a string or {"base64": "…"}');
-  },
-  t.identity,
-);
