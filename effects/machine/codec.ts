@@ -22,12 +22,40 @@ export interface Codec<A> {
   readonly mediaType?: string;
 }
 
+/**
+ * Carries the type that a codec's `encode` takes besides its own, such as a command without its defaults.
+ *
+ * @internal
+ */
+export interface AcceptsInput<Input> {
+  /** Exists only as a type. */
+  readonly "~input"?: Input;
+}
+
+/**
+ * The codec of a Standard Schema. `Codec` comes last, because TypeScript infers from the last overload of `encode`.
+ *
+ * @internal
+ */
+export type SchemaCodec<Input, Output> = { encode(value: Input): Bytes } & AcceptsInput<Input> & Codec<Output>;
+
 /** A symbol of the registry, because a machine and its codec may come from different bundles. */
 const TYPE: unique symbol = Symbol.for("raftfold.codecType");
 
 /** Notes that `codec` validates with `type`. */
 export function withType<A>(type: t.Mixed, codec: Codec<A>): Codec<A> {
   return Object.assign(codec, { [TYPE]: type });
+}
+
+const HAS_SCHEMA: unique symbol = Symbol.for("raftfold.codecHasSchema");
+
+/** Notes that `codec` validates with a Standard Schema, whose `decode` may add defaults. */
+export function withSchema<A>(codec: Codec<A>): Codec<A> {
+  return Object.assign(codec, { [HAS_SCHEMA]: true });
+}
+
+export function hasSchema(codec: Codec<unknown>): boolean {
+  return HAS_SCHEMA in codec;
 }
 
 const ENCODE_COMMAND: unique symbol = Symbol.for("raftfold.encodeCommand");
@@ -43,7 +71,7 @@ export function forCommands<A>(codec: Codec<A>): Codec<A> {
   return encode === undefined ? codec : { ...codec, encode };
 }
 
-/** The io-ts type of a `jsonCodec` or a `valueCodec`, and null for any other codec. */
+/** The io-ts type of a `jsonCodec` or a `valueCodec`. Null for a Standard Schema, and for any other codec. */
 export function typeOfCodec(codec: Codec<unknown>): t.Mixed | null {
   return Reflect.get(codec, TYPE) ?? null;
 }

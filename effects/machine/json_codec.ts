@@ -1,11 +1,14 @@
-// A JSON codec for commands and replies, validated by an io-ts type.
+// A JSON codec for commands and replies, validated by an io-ts type or a Standard Schema.
 import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
-import { type Codec, withCommandVariant, withType } from "./codec.ts";
+import { type Codec, type SchemaCodec, withCommandVariant, withSchema, withType } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
 import { findJsonLoss, findUnrestored } from "./values/json_loss.ts";
+import { encodeOutput, isStandardSchema, type StandardSchema, validate } from "./values/schema.ts";
+
+const MEDIA_TYPE = "application/json";
 
 const ENCODER = new TextEncoder();
 const LENIENT_DECODER = new TextDecoder();
@@ -34,36 +37,67 @@ const LOSS_ADVICE = "Use valueCodec in place of jsonCodec if it is data, or let 
  *
  * @category State machines
  */
-export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
-  function encodeOutput(output: unknown, onConverted?: () => void): Uint8Array {
-    const text = JSON.stringify(output);
-    if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
-    refuse(output === undefined ? null : findJsonLoss(output, "declared", onConverted));
-    return ENCODER.encode(text);
-  }
+export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A>;
+/**
+ * The same for a synchronous Standard Schema, as of zod or valibot. `encode` stores the schema's output, so a default runs only
+ * there. It throws if the value is invalid, or if the schema does not return that output unchanged.
+ *
+ * @category State machines
+ */
+export function jsonCodec<Input, Output>(schema: StandardSchema<Input, Output>): SchemaCodec<Input, Output>;
+export function jsonCodec(type: t.Mixed | StandardSchema): Codec<unknown> {
+  return isStandardSchema(type) ? codecOfSchema(type) : codecOfType(type);
+}
 
-  /** Only a decoded copy shows whether the type restores what `toJSON` has converted. */
-  function encodeCommand(command: A): Uint8Array {
-    let hasConverted = false;
-    const bytes = encodeOutput(type.encode(command), () => hasConverted = true);
-    const decoded = hasConverted ? decode(bytes) : null;
-    if (decoded !== null && E.isRight(decoded)) refuse(findUnrestored(command, decoded.right));
-    return bytes;
-  }
-
-  function decode(bytes: Uint8Array): E.Either<string, A> {
-    let parsed: unknown;
-    try { // `E.tryCatch` would allocate a closure for every command on every node
-      if (bytes.length > 0) parsed = parseJson(decodeUtf8(bytes));
-    } catch (error) {
-      return E.left(isTagged(bytes) ? NOT_JSON : String(error));
-    }
-    const decoded = type.decode(parsed);
+function codecOfType(type: t.Mixed): Codec<unknown> {
+  function decode(bytes: Uint8Array): E.Either<string, unknown> {
+    const parsed = decodeJson(bytes);
+    if (E.isLeft(parsed)) return parsed;
+    const decoded = type.decode(parsed.right);
     return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
   }
+  const encode = withCommandVariant(
+    (value: unknown) => encodeJson(type.encode(value)),
+    (command) => encodeCommand(command, type.encode(command), decode),
+  );
+  return withType(type, { mediaType: MEDIA_TYPE, encode, decode });
+}
 
-  const encode = withCommandVariant((value: A) => encodeOutput(type.encode(value)), encodeCommand);
-  return withType(type, { mediaType: "application/json", encode, decode });
+function codecOfSchema(schema: StandardSchema): Codec<unknown> {
+  function decode(bytes: Uint8Array): E.Either<string, unknown> {
+    const parsed = decodeJson(bytes);
+    return E.isLeft(parsed) ? parsed : validate(schema, parsed.right);
+  }
+  const ofCommands = { encode: (output: unknown) => encodeCommand(output, output, decode), decode: decodeJson };
+  const encode = withCommandVariant(
+    (value: unknown) => encodeOutput(schema, { encode: encodeJson, decode: decodeJson }, value),
+    (command) => encodeOutput(schema, ofCommands, command),
+  );
+  return withSchema({ mediaType: MEDIA_TYPE, encode, decode });
+}
+
+function encodeJson(output: unknown, onConverted?: () => void): Uint8Array {
+  const text = JSON.stringify(output);
+  if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
+  refuse(output === undefined ? null : findJsonLoss(output, "declared", onConverted));
+  return ENCODER.encode(text);
+}
+
+/** Only a decoded copy shows whether the type restores what `toJSON` has converted. */
+function encodeCommand(command: unknown, output: unknown, decode: Codec<unknown>["decode"]): Uint8Array {
+  let hasConverted = false;
+  const bytes = encodeJson(output, () => hasConverted = true);
+  const decoded = hasConverted ? decode(bytes) : null;
+  if (decoded !== null && E.isRight(decoded)) refuse(findUnrestored(command, decoded.right));
+  return bytes;
+}
+
+function decodeJson(bytes: Uint8Array): E.Either<string, unknown> {
+  try { // `E.tryCatch` would allocate a closure for every command on every node
+    return E.right(bytes.length > 0 ? parseJson(decodeUtf8(bytes)) : undefined);
+  } catch (error) {
+    return E.left(isTagged(bytes) ? NOT_JSON : String(error));
+  }
 }
 
 function refuse(loss: string | null): void {

@@ -1,7 +1,7 @@
 // `HostMachine`, and the types with which `withTime` adds a field that `apply` requires and `propose` does not.
 // `stateMachineOf` and `checkMachine` share them. Overloads of `stateMachineOf` would need none of them, but would lose
 // their types in `pipe(machine, stateMachineOf)`.
-import type { Codec } from "./codec.ts";
+import type { AcceptsInput, Codec } from "./codec.ts";
 
 /** A state machine in memory. Each start rebuilds it from the snapshot and the log. */
 export interface HostMachine<State, Command, Reply> {
@@ -24,11 +24,12 @@ export interface HostMachine<State, Command, Reply> {
  *
  * @internal
  */
-export interface MachineWithCodec<State, Command, Reply, Decoded, Given>
+export interface MachineWithCodec<State, Command, Reply, Decoded, Given, Input = never>
   extends Omit<HostMachine<State, Command, Reply>, "commandCodec"> {
   /** Converts commands for the log. */
   readonly commandCodec?:
     & Codec<Decoded>
+    & AcceptsInput<Input>
     // This requires nothing, but lets the codec determine `Command` if `apply` has no annotation.
     & (Pick<Codec<Command>, "decode"> | object)
     & ("withTime" extends Given ? unknown : Pick<Codec<NotInferred<Command>>, "decode">);

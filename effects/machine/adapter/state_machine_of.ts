@@ -28,6 +28,7 @@ import { commandCodec, optionalCodec, replyCodec } from "./node_codecs.ts";
  * @typeParam Decoded What the `commandCodec` returns, before `withTime` makes a `Command` of it.
  * @typeParam Given The names of the given options, so that a missing `withTime` does not compile. Leave it to inference.
  * @typeParam Own The same for the functions that a machine of `defineMachine` has itself.
+ * @typeParam Input What else `propose` takes, if the `commandCodec` has a schema with defaults.
  * @throws If an option is invalid or unknown, or if a snapshot cannot hold the initial state.
  * @category State machines
  */
@@ -40,8 +41,9 @@ export function stateMachineOf<
   Decoded = Command,
   Given extends "query" | "withTime" = never,
   Own extends "query" | "withTime" = never,
+  Input = never,
 >(
-  machine: MachineWithCodec<State, Command, Reply, Decoded, Given | Own> & Defining<Query, Answer, Own>,
+  machine: MachineWithCodec<State, Command, Reply, Decoded, Given | Own, Input> & Defining<Query, Answer, Own>,
   options: {
     /** Answers `read(query)`, and must not change the state. Default: every read copies the whole state. */
     readonly query?: (state: State, query: Query) => Answer;
@@ -51,13 +53,13 @@ export function stateMachineOf<
      */
     readonly withTime?: (command: NotInferred<Decoded>, time: number) => Command;
   } & { readonly [Name in Given]?: unknown } = {},
-): StateMachine<Proposed<Command, Decoded>, Reply, Query, Answer> & {
+): StateMachine<Proposed<Command, Decoded> | Input, Reply, Query, Answer> & {
   readonly codec: { readonly query: Codec<Query>; readonly answer: Codec<Answer> };
 } {
   requireMachine(machine);
   const given = decodeOrThrow(options, { query: FUNCTION, withTime: FUNCTION }) as AdapterOptions;
   const adapter = new Adapter(machine as AnyMachine, given, () => stateMachineOf(machine, options));
-  const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined;
+  const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded> | Input> | undefined;
   return {
     [ABILITIES]: { ...PLAIN_MACHINE, managed: adapter },
     codec: {

@@ -2,8 +2,9 @@
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { FUNCTION, implementing, POSITIVE_INTEGER, required, STRING, STRINGS } from "../../base/options/types.ts";
 import { commandCodec, optionalCodec, replyCodec } from "../adapter/node_codecs.ts";
-import type { Codec } from "../codec.ts";
+import type { AcceptsInput, Codec } from "../codec.ts";
 import { withFailedCommands } from "../failed_command.ts";
+import type { NotInferred } from "../machine_types.ts";
 import { CHECK_ITSELF, type SelfChecking } from "../self_checking.ts";
 import { CHAIN, Chain, chainOf, isDefinition, type Version } from "./chain.ts";
 import { checkSqliteMachine } from "./check.ts";
@@ -64,9 +65,10 @@ export type WithOldAnswers<Queries, OldQueries> = {
 /**
  * A version of a machine in SQLite, as {@linkcode defineSqliteMachine} returns it.
  *
+ * @typeParam Input What else `propose` takes, if the `commandCodec` has a schema with defaults.
  * @category SQLite
  */
-export interface SqliteDefinition<Command, Reply, Queries> extends SelfChecking<Command, Reply> {
+export interface SqliteDefinition<Command, Reply, Queries, Input = never> extends SelfChecking<Command | Input, Reply> {
   /** A positive integer that is higher than the version of `previous`. It is the node's `appVersion`. */
   readonly version: number;
   /** Applies a command by the rules of this version. A later version may call it for the commands that it does not change. */
@@ -75,7 +77,7 @@ export interface SqliteDefinition<Command, Reply, Queries> extends SelfChecking<
   readonly queries: Queries;
   /** The codecs for `clientHandler` and `connect`. */
   readonly codec: {
-    readonly command: Codec<Command>;
+    readonly command: Codec<Command | NotInferred<Input>> & AcceptsInput<Input>;
     readonly reply: Codec<Reply>;
     readonly query: Codec<NamedQuery<Queries>>;
     readonly answer: Codec<AnswerOf<Queries[keyof Queries]>>;
@@ -114,6 +116,7 @@ export function defineSqliteMachine<
   Queries extends SqlQueries = Record<never, never>,
   OldReply = never,
   OldQueries = Record<never, never>,
+  Input = never,
 >(definition: {
   /** A positive integer that is higher than the version of `previous`. */
   readonly version: number;
@@ -122,12 +125,12 @@ export function defineSqliteMachine<
   /** One or more scripts of SQL that lead from the schema of `previous` to this one. Default: none. */
   readonly migration?: string | readonly string[];
   /** Converts commands for the log, and refuses those that this version does not know. */
-  readonly commandCodec: Codec<Command>;
+  readonly commandCodec: Codec<Command> & AcceptsInput<Input>;
   /** Applies a command in a transaction. It must be synchronous and deterministic. If it throws, the command is undone. */
   readonly apply: (sql: Sql, command: Command, context: CommandContext) => Reply;
   /** Short reads, which run on the event loop. Default: none. */
   readonly queries?: Queries & SqlQueries;
-}): SqliteDefinition<Command, Reply | OldReply, WithOldAnswers<Queries, OldQueries>>;
+}): SqliteDefinition<Command, Reply | OldReply, WithOldAnswers<Queries, OldQueries>, Input>;
 export function defineSqliteMachine(definition: object): object {
   const fields = decodeOrThrow(definition as Fields, FIELDS);
   const { apply, migration = [], previous, queries = {}, version } = fields;

@@ -67,12 +67,12 @@ const REPORT_OPTIONS = { values: { name: "an array", is: Array.isArray }, signal
  * @throws If the directory is in use or cannot be written, if the runtime is too old, or if the oldest version's migration fails.
  * @category SQLite
  */
-export function sqliteMachineOf<Command, Reply, Queries>(
-  definition: SqliteDefinition<Command, Reply, Queries>,
+export function sqliteMachineOf<Command, Reply, Queries, Input = never>(
+  definition: SqliteDefinition<Command, Reply, Queries, Input>,
   directory: string,
-): SqliteMachine<Command, Reply, Queries>;
+): SqliteMachine<Command | Input, Reply, Queries>;
 export function sqliteMachineOf(
-  definition: SqliteDefinition<unknown, unknown, object>,
+  definition: SqliteDefinition<unknown, unknown, object, unknown>,
   directory: string,
 ): StateMachine<unknown, unknown> & Pick<SqliteMachine<unknown, unknown, object>, "report"> {
   const chain = chainOf(definition);

@@ -22,9 +22,9 @@ export interface TestDatabase<Command, Reply, Queries> {
   /** Inspects or prepares rows, by the same rules as in `apply`. */
   readonly sql: Sql;
   /** Migrates the database to a later version. If that fails, it throws and changes nothing. */
-  upgrade<NewCommand, NewReply, NewQueries>(
-    next: SqliteDefinition<NewCommand, NewReply, NewQueries>,
-  ): TestDatabase<NewCommand, NewReply, NewQueries>;
+  upgrade<NewCommand, NewReply, NewQueries, Input = never>(
+    next: SqliteDefinition<NewCommand, NewReply, NewQueries, Input>,
+  ): TestDatabase<NewCommand | Input, NewReply, NewQueries>;
 }
 
 const START_TIME = Date.UTC(2030, 0, 1);
@@ -36,9 +36,9 @@ const START_TIME = Date.UTC(2030, 0, 1);
  * @throws If a migration fails.
  * @category SQLite
  */
-export function testSqliteMachine<Command, Reply, Queries>(
-  definition: SqliteDefinition<Command, Reply, Queries>,
-): TestDatabase<Command, Reply, Queries> {
+export function testSqliteMachine<Command, Reply, Queries, Input = never>(
+  definition: SqliteDefinition<Command, Reply, Queries, Input>,
+): TestDatabase<Command | Input, Reply, Queries> {
   return upgraded({ store: new MemoryStore(), index: 0, time: START_TIME }, definition);
 }
 
@@ -48,10 +48,10 @@ interface TestState {
   time: number;
 }
 
-function upgraded<Command, Reply, Queries>(
+function upgraded<Command, Reply, Queries, Input = never>(
   state: TestState,
-  definition: SqliteDefinition<Command, Reply, Queries>,
-): TestDatabase<Command, Reply, Queries> {
+  definition: SqliteDefinition<Command, Reply, Queries, Input>,
+): TestDatabase<Command | Input, Reply, Queries> {
   const { store } = state;
   const chain = chainOf(definition);
   store.migrateNow({ steps: chain.steps(store.version, definition.version), time: state.time, isTrial: false });

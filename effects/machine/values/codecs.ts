@@ -4,13 +4,14 @@ import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../base/reason.ts";
 import { describeErrors } from "../../json/errors.ts";
-import { type Codec, withType } from "../codec.ts";
+import { type Codec, type SchemaCodec, withSchema, withType } from "../codec.ts";
 import { decodeValue } from "./decode.ts";
 import { encodeValue } from "./encode.ts";
 import type { Encoding } from "./encoding.ts";
 import { isTagged } from "./format.ts";
 import { toJsonBytes } from "./plain_json.ts";
 import { findJsonLoss } from "./json_loss.ts";
+import { encodeOutput, isStandardSchema, type StandardSchema, validate } from "./schema.ts";
 import { isDeeperThan } from "./unkept.ts";
 
 /** A symbol of the registry, because a client and its codec may come from different bundles. */
@@ -76,21 +77,38 @@ function decode<A>(data: Bytes): E.Either<string, A> {
  *
  * @category State machines
  */
-export function valueCodec<A>(type: t.Type<A, unknown>): Codec<A> {
-  const unchecked = defaultCodec<unknown>({ name: "value", advice: "Let the type's encode convert it." });
-  return wrapCodec(unchecked, (codec): Codec<A> =>
-    withType(type, {
-      mediaType: codec.mediaType,
-      encode(value) {
-        const output = type.encode(value);
-        const data = codec.encode(output);
-        const mayBeDeep = isTagged(data) || codec !== unchecked;
-        if (!mayBeDeep || !isDeeperThan(MAX_VALIDATED_DEPTH, output)) return data;
-        throw new RangeError(`A value must be nested at most ${MAX_VALIDATED_DEPTH} levels deep.`);
-      },
-      decode(data) {
-        const parsed = codec.decode(data);
-        return E.isLeft(parsed) ? parsed : E.mapLeft(describeErrors)(type.decode(parsed.right));
-      },
-    }));
+export function valueCodec<A>(type: t.Type<A, unknown>): Codec<A>;
+/**
+ * The same for a synchronous Standard Schema, as of zod or valibot. `encode` stores the schema's output, so a default runs only
+ * there. It throws if the value is invalid, or if the schema does not return that output unchanged.
+ *
+ * @category State machines
+ */
+export function valueCodec<Input, Output>(schema: StandardSchema<Input, Output>): SchemaCodec<Input, Output>;
+export function valueCodec(type: t.Mixed | StandardSchema): Codec<unknown> {
+  const advice = isStandardSchema(type) ? "Let the schema return plain data." : "Let the type's encode convert it.";
+  const unchecked = defaultCodec<unknown>({ name: "value", advice });
+  return wrapCodec(unchecked, ({ decode, encode, mediaType }): Codec<unknown> => {
+    const encodeShallow = (output: unknown): Bytes => {
+      const data = encode(output);
+      const mayBeDeep = isTagged(data) || encode !== unchecked.encode;
+      if (!mayBeDeep || !isDeeperThan(MAX_VALIDATED_DEPTH, output)) return data;
+      throw new RangeError(`A value must be nested at most ${MAX_VALIDATED_DEPTH} levels deep.`);
+    };
+    const decodeWith = (check: (parsed: unknown) => E.Either<string, unknown>) => (data: Bytes) => {
+      const parsed = decode(data);
+      return E.isLeft(parsed) ? parsed : check(parsed.right);
+    };
+    return isStandardSchema(type)
+      ? withSchema({
+        mediaType,
+        encode: (value) => encodeOutput(type, { encode: encodeShallow, decode }, value),
+        decode: decodeWith((parsed) => validate(type, parsed)),
+      })
+      : withType(type, {
+        mediaType,
+        encode: (value) => encodeShallow(type.encode(value)),
+        decode: decodeWith((parsed) => E.mapLeft(describeErrors)(type.decode(parsed))),
+      });
+  });
 }

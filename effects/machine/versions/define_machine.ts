@@ -5,7 +5,7 @@ import { hasMethod } from "../../base/options/guards.ts";
 import { MACHINE } from "../machine_option.ts";
 import type { NotInferred } from "../machine_types.ts";
 import { exactInitialOf } from "../initial.ts";
-import type { Codec } from "../codec.ts";
+import type { AcceptsInput, Codec } from "../codec.ts";
 import { type AnyMachine, chainOf, RELEASE, type Release } from "./chain.ts";
 
 /**
@@ -14,9 +14,10 @@ import { type AnyMachine, chainOf, RELEASE, type Release } from "./chain.ts";
  *
  * @typeParam Decoded What the `commandCodec` returns, before `withTime` makes a `Command` of it.
  * @typeParam Own The types of its own `query` and `withTime`. Leave it to inference.
+ * @typeParam Input What else `propose` takes, if the `commandCodec` has a schema with defaults.
  * @category State machines
  */
-export interface VersionedMachine<State, Command, Reply, Decoded = Command, Own = object> {
+export interface VersionedMachine<State, Command, Reply, Decoded = Command, Own = object, Input = never> {
   /** A positive integer that is higher than the version of `previous`. It is the node's `appVersion`. */
   readonly version: number;
   /** The state of a new cluster. */
@@ -24,7 +25,7 @@ export interface VersionedMachine<State, Command, Reply, Decoded = Command, Own 
   /** Returns the next state and the reply, by the rules of this version only. */
   readonly apply: (state: State, command: Command, index: number) => readonly [state: State, reply: Reply];
   /** Converts commands for the log, and refuses those that this version does not know. */
-  readonly commandCodec: Codec<Decoded>;
+  readonly commandCodec: Codec<Decoded> & AcceptsInput<Input>;
   /** Converts the state for snapshots. Default: keeps plain data, also with a `Map`, a `Date` or a `bigint`. */
   readonly stateCodec?: Codec<State>;
   /** @internal */
@@ -46,14 +47,14 @@ export type OwnFunctions<Query, Answer, Given> = Pick<
  *
  * @internal
  */
-export interface Rules<State, Command, Reply, Decoded, Query, Answer>
+export interface Rules<State, Command, Reply, Decoded, Query, Answer, Input>
   extends Pick<VersionedMachine<State, Command, Reply, Decoded>, "apply" | "stateCodec" | "version"> {
   /** Answers `read(query)` while this version is in force. Default: the option of `stateMachineOf`. */
   readonly query?: (state: NotInferred<State>, query: Query) => Answer;
   /** Returns the command that this version's `apply` gets, given the log time. Default: the option of `stateMachineOf`. */
   readonly withTime?: (command: NotInferred<Decoded>, time: number) => Command;
   /** Converts commands for the log, and refuses those that this version does not know. */
-  readonly commandCodec: Codec<Decoded> & (Pick<Codec<Command>, "decode"> | object);
+  readonly commandCodec: Codec<Decoded> & AcceptsInput<Input> & (Pick<Codec<Command>, "decode"> | object);
 }
 
 /**
@@ -116,14 +117,15 @@ export function defineMachine<
   Answer = never,
   OldAnswer = never,
   Given extends string = never,
+  Input = never,
 >(
-  definition: Rules<State, Command, Reply, Decoded, Query, Answer> & { readonly [Name in Given]?: unknown } & {
+  definition: Rules<State, Command, Reply, Decoded, Query, Answer, Input> & { readonly [Name in Given]?: unknown } & {
     /** The deployed machine, unchanged. A machine without a version has version 0. */
     readonly previous: DeployedMachine<Old, OldReply, OldAnswer>;
     /** Converts the state at the switch, given the log time in Unix milliseconds. It must be deterministic. */
     readonly migrate: (old: NotInferred<Old>, time: number) => State;
   },
-): VersionedMachine<State, Command, Reply | OldReply, Decoded, OwnFunctions<Query, Answer | OldAnswer, Given>>;
+): VersionedMachine<State, Command, Reply | OldReply, Decoded, OwnFunctions<Query, Answer | OldAnswer, Given>, Input>;
 /** Defines a version whose state has the same type as before. */
 export function defineMachine<
   State,
@@ -135,13 +137,14 @@ export function defineMachine<
   Answer = never,
   OldAnswer = never,
   Given extends string = never,
+  Input = never,
 >(
-  definition: Rules<State, Command, Reply, Decoded, Query, Answer> & { readonly [Name in Given]?: unknown } & {
+  definition: Rules<State, Command, Reply, Decoded, Query, Answer, Input> & { readonly [Name in Given]?: unknown } & {
     /** The deployed machine, unchanged. A machine without a version has version 0. */
     readonly previous: DeployedMachine<State, OldReply, OldAnswer>;
     readonly migrate?: undefined;
   },
-): VersionedMachine<State, Command, Reply | OldReply, Decoded, OwnFunctions<Query, Answer | OldAnswer, Given>>;
+): VersionedMachine<State, Command, Reply | OldReply, Decoded, OwnFunctions<Query, Answer | OldAnswer, Given>, Input>;
 /** Defines the oldest version that a program has. */
 export function defineMachine<
   State,
@@ -151,13 +154,14 @@ export function defineMachine<
   Query = never,
   Answer = never,
   Given extends string = never,
+  Input = never,
 >(
-  definition: Rules<State, Command, Reply, Decoded, Query, Answer> & { readonly [Name in Given]?: unknown } & {
+  definition: Rules<State, Command, Reply, Decoded, Query, Answer, Input> & { readonly [Name in Given]?: unknown } & {
     /** The state of a new cluster. */
     readonly initial: State;
     readonly previous?: undefined;
   },
-): VersionedMachine<State, Command, Reply, Decoded, OwnFunctions<Query, Answer, Given>>;
+): VersionedMachine<State, Command, Reply, Decoded, OwnFunctions<Query, Answer, Given>, Input>;
 export function defineMachine(definition: object): object {
   const { initial, migrate, previous, ...rules } = decodeOrThrow(definition as Definition, FIELDS);
   const release: Release = { version: rules.version, migrate, previous };
@@ -207,6 +211,6 @@ function requireSuccessor(version: number, previous: AnyMachine): void {
   if (previous.commandCodec !== undefined) return;
   throw new TypeError(
     "previous needs a commandCodec, which tells the old commands from the new ones. If the deployed machine has none, " +
-      "pass { ...machine, commandCodec: valueCodec(Command) }, with an io-ts type of its commands.",
+      "pass { ...machine, commandCodec: valueCodec(Command) }, with a schema or an io-ts type of its commands.",
   );
 }

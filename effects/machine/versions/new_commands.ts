@@ -3,8 +3,9 @@
 // then ignore in silence.
 import type { Bytes } from "../../../core/entry.ts";
 import { orNull } from "../../base/or_null.ts";
-import { type Codec, typeOfCodec } from "../codec.ts";
+import { type Codec, hasSchema, typeOfCodec } from "../codec.ts";
 import { decodeValue } from "../values/decode.ts";
+import { findAddition } from "../values/schema.ts";
 import { ALL_FIELDS, fieldsKeptIn, fieldsOfType, type KnownFields, membersOf } from "./known_fields.ts";
 
 /** False for a command that the newest codec refuses too, because that is invalid. */
@@ -17,12 +18,22 @@ export function isNewCommand(command: unknown, old: Codec<unknown>, newest: Code
   if (old === newest) return false;
   // An io-ts type validates the encoded form of a command, which may have another shape.
   const encoded = orNull(() => decodeValue(data));
+  // The old schema would fill in a default of its own, on every node.
+  if (hasSchema(old) && changesStored(old, data)) return true;
   const fieldsOf = (codec: Codec<unknown>, kept: unknown): KnownFields => {
     const type = typeOfCodec(codec);
     return type === null ? fieldsKeptIn(kept) : fieldsOfType(type, encoded);
   };
   const given = typeOfCodec(newest) === null ? command : encoded;
   return hasNewField(given, fieldsOf(old, byOld.value), fieldsOf(newest, byNewest.value), new Set());
+}
+
+/** Whether `decode` does more than drop fields. Its result is compared as it would be stored, since JSON has no `Date`. */
+function changesStored(codec: Codec<unknown>, data: Bytes): boolean {
+  const addition = orNull(() => ({
+    path: findAddition(decodeValue(data), decodeValue(codec.encode(decodeValue(data)))),
+  }));
+  return addition?.path !== null;
 }
 
 /** Whether the command has a field that `codec` does not know, and whose name `isAwaited`. False for an invalid command. */
