@@ -11,6 +11,7 @@ export {
   type SqliteDefinition,
   type SqlQueries,
 } from "./define.ts";
+export { drizzleClient } from "./drizzle.ts";
 export { type ReportRejected, type SqliteMachine, sqliteMachineOf } from "./machine.ts";
 export { queriesOf } from "./queries.ts";
 export type { Sql } from "./sql/connection.ts";

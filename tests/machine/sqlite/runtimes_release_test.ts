@@ -78,27 +78,29 @@ Deno.test("the guide's tests and its part on Drizzle run from the npm package", 
 }, async () => {
   const cwd = await install("sqlite");
   for (const [name, code] of Object.entries(filesIn(SQLITE_GUIDE))) fs.writeFileSync(`${cwd}/${name}`, code);
-  await runIn(cwd, "npx drizzle-kit generate --dialect sqlite --schema schema.ts --name notes".split(" "));
+  await runIn(cwd, "npx drizzle-kit generate --dialect sqlite --schema schema1.ts --name notes".split(" "));
+  fs.copyFileSync(pathOf("drizzle_program.txt"), `${cwd}/drizzle.ts`);
   fs.writeFileSync(
     `${cwd}/main.ts`,
     `import * as raft from "@raftfold/raftfold";
     import { queriesOf, sqliteMachineOf } from "@raftfold/raftfold/sqlite";
-    import { notebook } from "./notebook.ts";
+    import { notebook } from "./notebook1.ts";
     const directory = crypto.randomUUID();
     const stateMachine = sqliteMachineOf(notebook, directory + "/sqlite");
     const transport = raft.memoryNetwork(raft.systemClock, raft.seededRandom(1)).transport("n1");
     const storage = raft.fileStorage(directory + "/raft");
     const node = await raft.startNode({ id: 1, cluster: { 1: "n1" }, storage, transport, stateMachine });
-    await node.propose("hello", { timeoutMs: 60_000 });
+    await node.propose({ text: " hello" }, { timeoutMs: 60_000 });
     const notes = await queriesOf(notebook, node).first(1);
     const text: string | false = notes._tag === "Right" && notes.right[0].text;
     console.log(JSON.stringify([text, await stateMachine.report(node, "select text from notes")]));
     await node.close();`,
   );
-  await runIn(cwd, [Deno.execPath(), "check", "main.ts", "server.ts"]);
+  await runIn(cwd, [Deno.execPath(), "check", "main.ts", "drizzle.ts", "server.ts"]);
   for (const runtime of [DENO, ["node"], ["bun"]]) {
     const expected = ["hello", { _tag: "Right", right: [{ text: "hello" }] }];
     assertEquals(JSON.parse(await runIn(cwd, [...runtime, "main.ts"])), expected);
+    await runIn(cwd, [...runtime, "drizzle.ts"]);
   }
   for (const runner of [["node", "--test"], ["bun", "test"]]) await runIn(cwd, [...runner, "./ledger_test.ts"]);
 });

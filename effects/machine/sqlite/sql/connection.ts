@@ -73,6 +73,13 @@ const NO_ROWS: SqlValue[][] = [];
 /** SQLite cannot store this, so it aborts the statement. A function must not throw, because in Deno the statement would never end. */
 const ABORT = {} as unknown as null;
 
+/** A symbol of the registry, because a machine and its node may come from different bundles. */
+const CONNECTION: unique symbol = Symbol.for("raftfold.connection");
+
+export function connectionOf(sql: Sql): Connection | undefined {
+  return Reflect.get(Object(sql), CONNECTION);
+}
+
 export class Connection {
   readonly database: DatabaseSync;
   /** The first local failure. After it, the state of the transaction is unknown. */
@@ -126,6 +133,7 @@ export class Connection {
    */
   constructor(database: DatabaseSync, isSchemaIntact: () => boolean = () => true) {
     this.database = database;
+    Object.assign(this.sql, { [CONNECTION]: this });
     this.#isSchemaIntact = isSchemaIntact;
     current(database).limits.length = MAX_VALUE_BYTES;
     useLogTime(this);
@@ -234,12 +242,7 @@ export class Connection {
     let result: A;
     try {
       result = work(this.sql);
-      if (typeof result === "object" && result !== null && "then" in result && typeof result.then === "function") {
-        result.then(undefined, () => {}); // It rejects at its next use of `sql`, which must not end the process.
-        throw refusal(
-          "apply and queries must not be async, because the transaction cannot wait. Remove async and await.",
-        );
-      }
+      refuseAsync(result, "apply and queries");
       if (this.#finalRefusal !== null) throw this.#finalRefusal;
     } catch (error) {
       this.#end("undo");
@@ -247,6 +250,40 @@ export class Connection {
     }
     this.#end("keep");
     return result;
+  }
+
+  /** Calls part of a user's code inside `within`, and undoes only its writes if it throws. */
+  nested<A>(work: () => A): A {
+    const checked = (): A => refuseAsync(work(), "A transaction's function");
+    if (this.#access !== "write") return checked();
+    const rows = { ...this.rows };
+    this.#control(...this.#hasSavepoint ? [] : ["SAVEPOINT command"], "SAVEPOINT nested");
+    this.#hasSavepoint = true;
+    try {
+      return checked();
+    } catch (error) {
+      this.#control("ROLLBACK TO nested");
+      Object.assign(this.rows, rows);
+      throw error;
+    } finally {
+      this.#control("RELEASE nested");
+    }
+  }
+
+  /** Runs a statement for a caller that chooses the form of its rows afterwards. */
+  query(
+    text: string,
+    values: readonly unknown[],
+  ): { readonly arrays: () => SqlValue[][]; readonly objects: () => SqlRow[] } {
+    const prepared = this.prepare(text);
+    const rows = this.#execute(prepared, values, "all");
+    return {
+      arrays: () => rows.map((row) => row.map(fromStored)),
+      objects: () => {
+        this.objectTo(prepared.ambiguity);
+        return rows.map((row) => toRow(prepared.columns, row));
+      },
+    };
   }
 
   /** Returns a statement that the running code may use. Call it inside `within`. */
@@ -330,6 +367,16 @@ export class Connection {
     try {
       if (writes === "undo") this.own("ROLLBACK TO command").run();
       this.own("RELEASE command").get();
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  /** Runs statements about savepoints, which fail only on this node. */
+  #control(...texts: readonly string[]): void {
+    if (this.failure !== null) throw this.failure;
+    try {
+      for (const text of texts) this.own(text).get();
     } catch (error) {
       throw this.fail(error);
     }
@@ -421,6 +468,14 @@ export class Connection {
 export function abbreviate(text: string): string {
   const line = text.replaceAll(/\s+/g, " ");
   return line.length <= MAX_QUOTED_CHARACTERS ? line : `${line.slice(0, MAX_QUOTED_CHARACTERS)}…`;
+}
+
+function refuseAsync<A>(result: A, subject: string): A {
+  if (typeof result !== "object" || result === null || !("then" in result) || typeof result.then !== "function") {
+    return result;
+  }
+  result.then(undefined, () => {}); // It rejects at its next use of `sql`, which must not end the process.
+  throw refusal(`${subject} must not be async, because the transaction cannot wait. Remove async and await.`);
 }
 
 function whyAmbiguous(columns: readonly string[]): string | null {
