@@ -32,7 +32,7 @@ import {
   type Tail,
   type Unverified,
 } from "./guard_state.ts";
-import { afterRepair, beginCopy, compareDigests, noteEdit, noteSuspicion, withDigest } from "./repair.ts";
+import { afterRepair, beginCopy, compareDigests, noteEdit, withDigest } from "./repair.ts";
 import type { ReplayedReplies } from "./trail.ts";
 import { consultWitnesses } from "./witnesses.ts";
 
@@ -131,7 +131,7 @@ export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
       return isVouching(guard) ? compare(withoutFormerMembers(guard, event), event) : [guard, []];
     case "Copying": // a replay rebuilds the state, so these three leave no trace
     case "Edited":
-    case "Suspected":
+    case "Outvoted":
       return [guard, []];
   }
 }
@@ -144,8 +144,8 @@ function stepRepairing(guard: Guard, policy: RepairPolicy, event: Exclude<GuardE
       return beginCopy(guard, policy, event.index);
     case "Edited":
       return noteEdit(guard, policy, event.voters);
-    case "Suspected":
-      return noteSuspicion(guard, policy, event.hasOtherWrites);
+    case "Outvoted":
+      return [{ ...guard, policy: { ...policy, doubt: O.some(event.donors) } }, [STORE]];
     case "Restored":
       return afterRepair(guard, policy);
     case "Compare": {

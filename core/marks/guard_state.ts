@@ -41,7 +41,7 @@ export interface StoredRepair {
 
 export interface RepairPolicy extends StoredRepair {
   readonly type: "Repair";
-  /** Whether an edit or other writes withhold the state until a majority has its digest. */
+  /** Whether an edit withholds the state until a majority has its digest. */
   readonly awaitsConfirmation: boolean;
   /** Whether the node has restarted in doubt or was edited, and no majority has had its digest since. */
   readonly isUnconfirmed: boolean;
@@ -135,8 +135,8 @@ export type GuardEvent =
   | { readonly type: "Copying"; readonly index: number }
   /** Another program has written to the state. */
   | { readonly type: "Edited"; readonly voters: readonly NodeId[] }
-  /** Whether the node holds its replies back because its commands have written something else than a peer's. */
-  | { readonly type: "Suspected"; readonly hasOtherWrites: boolean }
+  /** The confirmer (`core/confirm/`) has found the state to be wrong. */
+  | { readonly type: "Outvoted"; readonly donors: readonly NodeId[] }
   | { readonly type: "Marked"; readonly mark: Mark }
   /** A peer's snapshot has replaced the state. `from` is set if this node has asked for it. */
   | { readonly type: "Restored"; readonly from: Option<NodeId> }

@@ -39,15 +39,16 @@ export function beginCopy(guard: Guard, policy: RepairPolicy, index: number): Gu
 export function noteEdit(guard: Guard, policy: RepairPolicy, voters: readonly NodeId[]): GuardStep {
   const isAlone = voters.length === 1 && voters[0] === guard.id;
   const isUnconfirmed = policy.isUnconfirmed || (policy.awaitsConfirmation && !isAlone);
-  return [{ ...guard, marks: [], policy: { ...policy, isUnconfirmed, outvotedAt: -Infinity } }, []];
+  const edited: RepairPolicy = { ...policy, isUnconfirmed, outvotedAt: -Infinity };
+  return withSuspicion({ ...guard, marks: [], policy: edited }, edited, []);
 }
 
-/** A stored state outlasts a restart, as when the operator rolls a faulty release back, and so must a doubt about it. */
-export function noteSuspicion(guard: Guard, policy: RepairPolicy, hasOtherWrites: boolean): GuardStep {
-  const isInDoubt = policy.isUnconfirmed || hasOtherWrites;
-  const isDecided = guard.standing.type === "Suspended" || O.exists(isNotEmpty)(policy.doubt);
-  if (!policy.awaitsConfirmation || isDecided || isInDoubt === O.isSome(policy.doubt)) return [guard, []];
-  return [{ ...guard, policy: { ...policy, doubt: isInDoubt ? O.some([]) : O.none } }, [STORE]];
+/** A stored state outlasts a restart, and so must a doubt about it. */
+function withSuspicion(guard: Guard, policy: RepairPolicy, actions: readonly GuardAction[]): GuardStep {
+  const { awaitsConfirmation, doubt, isDisputed, isUnconfirmed } = policy;
+  const isDecided = isDisputed || O.exists(isNotEmpty)(doubt);
+  if (!awaitsConfirmation || isDecided || isUnconfirmed === O.isSome(doubt)) return [guard, actions];
+  return [{ ...guard, policy: { ...policy, doubt: isUnconfirmed ? O.some([]) : O.none } }, [STORE]];
 }
 
 function isNotEmpty(donors: readonly NodeId[]): boolean {
@@ -82,7 +83,7 @@ export function compareDigests(guard: Guard, before: RepairPolicy, event: Compar
   };
   const isOutvoted = found !== null && found.majority.length > 0 && found.differing.includes(guard.id);
   if (!isOutvoted || isReplacing || now - before.outvotedAt < REPAIR_COOLDOWN_MS) {
-    return [{ ...guard, marks, policy }, endsCopy ? [STORE] : []];
+    return withSuspicion({ ...guard, marks, policy }, policy, endsCopy ? [STORE] : []);
   }
   const repair: GuardAction = { type: "Repair", donors: found.majority, divergence: O.some(found) };
   return [{ ...guard, marks, policy: { ...policy, doubt: O.some(found.majority), outvotedAt: now } }, [STORE, repair]];

@@ -1,5 +1,6 @@
 // The ability `managed` of a machine (`abilities.ts`). raftfold's own adapters have it, because they run a user's rules on a state that
 // raftfold manages. It lets a node hash that state, and switch the rules to another version.
+import type { Either } from "fp-ts/lib/Either.js";
 import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
 import type { Switch } from "../../core/releases/rollout.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
@@ -33,11 +34,8 @@ export interface ManagedMachine {
   close?(): Promise<void>;
   /** Copies a command or a reply, so that its holders cannot change it for each other. */
   copy<A>(value: A): A;
-  /**
-   * A 32-bit hash of what the command at this position of the last batch has written, for a machine whose state is slow to
-   * hash. Nodes compare it together with the reply.
-   */
-  effectOf?(position: number): number;
+  /** Present if a majority must confirm each result. The replies of such a machine are not compared. */
+  readonly rows?: HashedRows;
   /** Whether the nodes should compare their digests now, as after loading a snapshot. True once for each cause. */
   wantsComparison?(): boolean;
   /** Whether another program has written to the state since the last call. */
@@ -58,6 +56,27 @@ export interface Origin {
   readonly machineVersion?: number;
   /** Whether the cluster has begun with an exact copy of `initial`. */
   readonly hasExactInitial?: boolean;
+}
+
+/**
+ * The rows that a machine's commands change (docs/maintainers/confirmation.md).
+ *
+ * @internal
+ */
+export interface HashedRows {
+  /** The hash of the changes of the command at this position of the last batch. It is a safe integer. */
+  hashOf(position: number): number;
+  /** Keeps the uncommitted commands from being stored. The machine then throws `error` until a snapshot is restored. */
+  abandon(error: Error): void;
+}
+
+/**
+ * Why the rows of a report must not leave the node.
+ *
+ * @internal
+ */
+export interface UnconfirmedRead {
+  readonly type: string;
 }
 
 /** @internal */
@@ -156,6 +175,12 @@ export interface ManagingNode {
   hashesStoredValues(): boolean;
   /** Whether every member knows the editions of the rules for SQL, as of the applied index. */
   hasSqlEditions(): boolean;
+  /** Whether the cluster confirms results, as of the applied index. */
+  hashesRows(): boolean;
+  /** Whether the replay after a start has yet to reproduce what the node had computed before. */
+  isCheckingReplay(): boolean;
+  /** Call before a long read. Call the result after it, to wait until a majority has confirmed what was read. */
+  followState(): (options: { readonly signal?: AbortSignal }) => Promise<Either<UnconfirmedRead, void>>;
   /** The log time that an entry would get now. It needs no message, and no write. */
   presentTime(): number;
   /** Keeps the state as it is until the returned function is called. Heartbeats, writes to the log and queries continue. */

@@ -35,8 +35,6 @@ interface Link {
   run: number;
   /** Whether its last note has shown that it knows the later schemes. */
   knowsSchemes: boolean;
-  /** Whether a difference in this run has shown other writes. */
-  hasOtherWrites: boolean;
   /** Whether any reply in this run has differed. */
   hasDiffered: boolean;
   /** The peer's ranges that this node has yet to apply. */
@@ -48,8 +46,8 @@ export interface ExchangeHost {
   readonly now: () => number;
   /** How long replies are held back for a comparison of the states, or 0 if the states cannot be compared. */
   readonly waitMs: () => number;
-  /** Whether hashes that differ in these `bits` show other writes. The states are then awaited without a limit. */
-  readonly showsOtherWrites?: (bits: number) => boolean;
+  /** Set if the exchange only arranges comparisons of the states. */
+  readonly ignoresReplies?: boolean;
   /** How long the last hash of the state has taken. If it is `Infinity`, one comparison excuses all later differences. */
   readonly hashMs: () => number;
   /** Called with each difference from a peer that is not excused. */
@@ -87,17 +85,11 @@ export class ReplyExchange {
     return false;
   }
 
-  /** Whether a peer's writes have differed, and the states have not settled that. */
-  get hasOtherWrites(): boolean {
-    return [...this.agreements].some(([peer, { type }]) => type !== "Excused" && this.#links.get(peer)?.hasOtherWrites);
-  }
-
   /** Call when a snapshot has replaced the state, and the trail has restarted. */
   restored(index: number): void {
     this.#run = index;
     this.#needed = 0;
     this.agreements.clear();
-    for (const link of this.#links.values()) link.hasOtherWrites = false;
     if (this.hashAt < index) this.hashAt = 0;
   }
 
@@ -147,13 +139,12 @@ export class ReplyExchange {
     if (link.run !== run) {
       link.run = run;
       link.pending.length = 0;
-      link.hasOtherWrites = false;
       link.hasDiffered = false;
       this.agreements.delete(peer);
     }
     link.knowsSchemes = knowsSchemes(note);
     const range = rangeIn(note);
-    if (range !== null) {
+    if (range !== null && !this.#host.ignoresReplies) {
       addRange(link.pending, range);
       this.#dueAt = Math.min(this.#dueAt, range.to);
     }
@@ -202,22 +193,17 @@ export class ReplyExchange {
   #compareRange(peer: NodeId, { from, scheme, sum, to }: Range): void {
     const trail = this.#trail;
     if (from < trail.first || (scheme === SCHEME.instances && !trail.readsInstances)) return;
-    const bits = hashBetween(trail.pointAt(from, scheme), trail.pointAt(to, scheme)) ^ sum;
-    const isSame = bits === 0;
+    const isSame = hashBetween(trail.pointAt(from, scheme), trail.pointAt(to, scheme)) === sum >>> 0;
     const link = this.#linkTo(peer);
-    // An earlier difference that was only in a reply must not excuse this one.
-    const isNewKind = !isSame && !link.hasOtherWrites && this.#host.showsOtherWrites?.(bits) === true;
-    link.hasOtherWrites ||= isNewKind;
-    let waitMs = 0;
-    if (!isSame) waitMs = isNewKind ? Infinity : this.#host.waitMs();
+    const waitMs = isSame ? 0 : this.#host.waitMs();
     const holdUntil = waitMs === 0 ? -Infinity : this.#host.now() + waitMs;
-    const known = isNewKind ? undefined : this.agreements.get(peer);
+    const known = this.agreements.get(peer);
     const before = known?.type === "Excused" && this.#host.now() >= known.until ? undefined : known;
     const agreement = afterReplies(before, to, isSame, holdUntil);
     this.agreements.set(peer, agreement);
     if (agreement === before || agreement.type === "Same") return;
     if (waitMs > 0) this.want(to);
-    const isFirst = isNewKind || !link.hasDiffered;
+    const isFirst = !link.hasDiffered;
     link.hasDiffered = true;
     this.#host.onDifference(peer, isFirst);
   }
@@ -259,7 +245,6 @@ export class ReplyExchange {
         isDue: true,
         run: -1,
         knowsSchemes: false,
-        hasOtherWrites: false,
         hasDiffered: false,
         pending: [],
       };

@@ -7,9 +7,6 @@ import { ReplyHasher, SCHEME, type Scheme, SCHEMES } from "./reply_hash.ts";
 /** A peer whose range begins further back is not compared. This many entries take at least 10 ms. */
 const RECENT_INDEXES = 1 << 13;
 
-/** With an `effect`, the replies leave the low bits of a sum alone, so a difference in those shows that the effects differ. */
-export const EFFECT_BITS = 16;
-
 /** A colon stands for the former scheme. So 0.17.0 finds no points in a later trail. */
 const POINT = /^(\d{1,15})[:=](\d{1,10})$/;
 
@@ -61,8 +58,8 @@ export class ReplyTrail {
     this.last = index;
   }
 
-  /** Adds the command at `index`. `effect` is a hash of what it has written, if the machine has one. */
-  add(index: number, reply: unknown, effect?: number): void {
+  /** Adds the command at `index`. */
+  add(index: number, reply: unknown): void {
     const plain = this.#hashers[SCHEME.plain];
     const plainHash = plain.hash(reply);
     for (const scheme of SCHEMES) {
@@ -75,8 +72,7 @@ export class ReplyTrail {
       for (let other = Math.max(this.last + 1, index - RECENT_INDEXES); other < index; other++) {
         sums[other % RECENT_INDEXES] = sum;
       }
-      sums[index % RECENT_INDEXES] = sum +
-        (effect === undefined ? summand : (summand << EFFECT_BITS) + mix(index, effect));
+      sums[index % RECENT_INDEXES] = sum + summand;
     }
     this.last = index;
   }

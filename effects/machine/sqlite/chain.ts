@@ -99,7 +99,7 @@ export function applyCommand(connection: Connection, { apply }: Version, command
     return connection.within("write", context.time, (sql) => apply(sql, command, context));
   } catch (error) {
     if (connection.failure !== null || isExhaustion(error)) throw connection.fail(error);
-    connection.effect.reset();
+    connection.changed.restore(0);
     return new FailedCommand(codeOf(error), reasonOf(error));
   }
 }

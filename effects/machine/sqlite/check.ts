@@ -280,10 +280,11 @@ function applyStep(
   const version = chain.get(inForce);
   try {
     const command = orThrow("The command", version.codec.decode(step.data));
+    connection.hashRows();
     const reply = applyCommand(connection, version, command, { index: step.index, time: step.time });
     if (isFailedCommand(reply) && reply.code === REFUSED) throw new Error(reply.message);
     const encoded = REPLIES.encode(isFailedCommand(reply) ? { failed: reply.code } : reply);
-    return { reply, encoded, effect: connection.effect.low };
+    return { reply, encoded, effect: connection.changed.save() };
   } catch (cause) {
     throw new Error(`The machine fails at ${step.name}:\n  ${reasonOf(cause)}`, { cause });
   }
@@ -298,10 +299,11 @@ function findDifference([first, second]: readonly Run[]): string | null {
       const [a, b] = [outcome, other].map(({ encoded }) => new TextDecoder().decode(encoded).slice(0, 200));
       return `The reply is ${a} in one run, and ${b} in another.`;
     }
-    if (outcome.effect !== other.effect) return "It writes other values in each run.";
   }
   const table = [...first.tables.keys()].find((name) => first.tables.get(name) !== second.tables.get(name));
-  return table === undefined ? null : `The table ${table} has other rows in each run.`;
+  if (table !== undefined) return `The table ${table} has other rows in each run.`;
+  const hasOtherChanges = first.outcomes.some((outcome, i) => outcome?.effect !== second.outcomes[i]?.effect);
+  return hasOtherChanges ? "It writes other values in each run." : null;
 }
 
 function causeOf({ environment: { called: { clock, random } } }: Run): string {

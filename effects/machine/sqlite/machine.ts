@@ -123,7 +123,10 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
       return store.close();
     },
     copy: copyData,
-    effectOf: (position) => replica.effects[position],
+    rows: {
+      hashOf: (position) => replica.rowHashes[position],
+      abandon: (error) => void (store.connection.failure ??= error),
+    },
     wantsComparison: () => store.wantsComparison(),
     wasEdited: () => store.wasEdited(),
     marking: null,
@@ -142,7 +145,10 @@ async function report<Row, Failure>(
   if (E.isLeft(barrier) && !signal?.aborted) return barrier;
   try {
     signal?.throwIfAborted();
-    return E.right(await replica.report({ text, values }, signal) as Row[]);
+    const rows = await replica.report({ text, values }, signal);
+    if (E.isLeft(rows)) signal?.throwIfAborted();
+    // It fails as the node's barrier would have.
+    return rows as Either<Failure, Row[]>;
   } catch (error) {
     return E.left({ type: "Rejected", reason: signal?.aborted ? "Aborted" : "QueryFailed", message: reasonOf(error) });
   }

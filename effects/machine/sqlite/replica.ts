@@ -6,7 +6,7 @@ import { orNull } from "../../base/or_null.ts";
 import type { Codec } from "../codec.ts";
 import { isFailedCommand } from "../failed_command.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
-import type { MachineVersions, ManagingNode, SqlSwitch, SwitchEntry } from "../managed.ts";
+import type { MachineVersions, ManagingNode, SqlSwitch, SwitchEntry, UnconfirmedRead } from "../managed.ts";
 import type { Batch, Restored } from "../state_machine.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
 import { applyCommand, type Chain } from "./chain.ts";
@@ -23,8 +23,8 @@ import * as E from "fp-ts/lib/Either.js";
 export class SqlReplica implements MachineVersions {
   readonly all: readonly number[];
   readonly store: Store;
-  /** For each command of the last batch, a hash of what it has written. */
-  effects: number[] = [];
+  /** For each command of the last batch, the hash of the rows that it has changed. */
+  rowHashes: number[] = [];
   triedSql: SqlSwitch = {};
   readonly #chain: Chain;
   #node: ManagingNode | null = null;
@@ -125,8 +125,12 @@ export class SqlReplica implements MachineVersions {
     }
   }
 
-  report(report: Report, signal?: AbortSignal): Promise<SqlRow[]> {
-    return (this.inForce > 0 ? this.store : this.#newDatabase(this.#chain.newest.version)).report(report, signal);
+  /** Fails on the left if no majority confirms the state that it has read. */
+  async report(report: Report, signal?: AbortSignal): Promise<E.Either<UnconfirmedRead, SqlRow[]>> {
+    const confirmed = this.#node?.followState();
+    const store = this.inForce > 0 ? this.store : this.#newDatabase(this.#chain.newest.version);
+    const rows = await store.report(report, signal);
+    return E.map(() => rows)(await confirmed?.({ signal }) ?? E.right(undefined));
   }
 
   /**
@@ -175,14 +179,15 @@ export class SqlReplica implements MachineVersions {
   ): Generator<void, readonly unknown[]> {
     const { connection } = this.store;
     const replies: unknown[] = [];
-    this.effects = [];
+    this.rowHashes = [];
+    if (commands.length > 0 && this.#node?.hashesRows()) connection.hashRows();
     for (let i = 0; i < commands.length; i++) {
       if (i > 0) yield;
       this.#changed();
       replies.push(
         applyCommand(connection, this.#chain.get(this.inForce), commands[i], { index: indexes?.[i] ?? index, time }),
       );
-      this.effects.push(connection.effect.low);
+      this.rowHashes.push(connection.changed.save());
     }
     this.store.applied({ index, time }, () => records(replies));
     return replies;

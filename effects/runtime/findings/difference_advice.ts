@@ -7,6 +7,9 @@ export const FAILING_TEST: string = "To get a failing test of a machine of `stat
   "directory, and call `checkMachine(machine, { history: await readHistory(copy), withTime })`. Omit `withTime` if the " +
   "machine has none, and pass the old machine as `previous` if it has changed.";
 
+/** For a machine in SQLite whose commands have changed other rows. */
+export const RESULTS_RUNBOOK = "See docs/guides/troubleshooting.md#results-differ";
+
 /** For nodes whose states or replies differ from each other. `protocols` names the client addresses of the nodes. */
 export function replicaAdvice(protocols: readonly string[]): string {
   if (protocols.includes("resp")) {

@@ -179,7 +179,7 @@ export class NodeHandle<Command, Reply, Query, Answer>
   }
 
   read(query: Query, given: ReadOptions = NO_OPTIONS): Promise<Either<ReadError, Answer>> {
-    const { applier, context: { abilities }, reads, releases, requests, time } = this.#parts;
+    const { applier, context: { abilities }, gate, reads, releases, requests, time } = this.#parts;
     const { stateMachine } = this.#node.settings;
     const ask = (): Answer | Promise<Answer> =>
       stateMachine.query(query, { time: abilities.machine.queriesAtPresent ? time.best() : applier.time });
@@ -189,7 +189,10 @@ export class NodeHandle<Command, Reply, Query, Answer>
         return Promise.resolve(this.#query(ask, options));
       }
       const askLater = this.#hasProgramQuery ? bindContext(ask) : ask;
-      const answer = reads.whenReady(this.#afterListening(options), () => this.#query(askLater, options));
+      const answer = reads.whenReady(this.#afterListening(options), () => {
+        const result = this.#query(askLater, options);
+        return isInstance(result, Promise) ? result.then((one) => gate.pass(one, options)) : gate.pass(result, options);
+      });
       return releases?.explain(answer) ?? answer;
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
@@ -197,7 +200,7 @@ export class NodeHandle<Command, Reply, Query, Answer>
   }
 
   barrier(options: Omit<ReadOptions, "consistency"> = {}): Promise<Either<ReadError, number>> {
-    const { applier, reads } = this.#parts;
+    const { applier, gate, reads } = this.#parts;
     return this.#answered(
       pipe(
         () => reads.ready(this.#decode(options)),
@@ -205,7 +208,7 @@ export class NodeHandle<Command, Reply, Query, Answer>
           () => applier.corruption === null,
           (): ReadError => ({ type: "Unknown", message: "This node's state is corrupt and awaits repair." }),
         ),
-        TE.map(() => applier.index),
+        TE.flatMap(() => async () => await gate.pass(E.right(applier.index), options)),
       ),
     );
   }
@@ -260,8 +263,8 @@ export class NodeHandle<Command, Reply, Query, Answer>
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
-    const { applier, cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#parts;
-    const parts = { applier, history, snapshots, reads, clock, cluster, logger, stopping: signal };
+    const { applier, cluster, context: { clock, logger, signal }, gate, history, reads, snapshots } = this.#parts;
+    const parts = { applier, gate, history, snapshots, reads, clock, cluster, logger, stopping: signal };
     return watch(parts, requestOptions(options));
   }
 
@@ -301,12 +304,18 @@ export class NodeHandle<Command, Reply, Query, Answer>
   }
 
   async backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
-    const { context: { clock }, reads, snapshots } = this.#parts;
+    const { context: { clock }, gate, reads, snapshots } = this.#parts;
     const ready = await this.#answered(() => reads.ready(this.#decode(options)));
     if (E.isLeft(ready)) return ready;
+    const confirmed = gate.follow();
     for (let attempt = 0; attempt < 2; attempt++) {
       const file = await (MAY_STREAM in options ? snapshots.file() : snapshots.seekableFile());
       if (O.isNone(file)) break;
+      const confirmation = await confirmed(options);
+      if (E.isLeft(confirmation)) {
+        file.value.close();
+        return confirmation;
+      }
       const verified = await verifiedFile(file.value, clock);
       if (verified !== null) return E.right(verified);
       await snapshots.scrub(); // logs the corruption, and writes a new file

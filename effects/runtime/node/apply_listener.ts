@@ -44,6 +44,7 @@ export class ApplyListener<Command, Reply, Query, Answer> implements ApplyObserv
   }
 
   paused(): void {
+    this.#node.components.integrity.results?.applied();
     if (this.#mayHaveReplied) this.#node.components.marks?.storeTrail();
     else this.#node.components.marks?.storeTrailIfDue();
     this.#mayHaveReplied = false;
@@ -59,9 +60,10 @@ export class ApplyListener<Command, Reply, Query, Answer> implements ApplyObserv
   }
 
   reconfigured(configuration: ConfigurationIds, index: number): void {
-    const { changeRequests, cluster, earlyCommands, forming, marks, network } = this.#node.components;
+    const { changeRequests, cluster, earlyCommands, forming, integrity, marks, network } = this.#node.components;
     const { events, system } = this.#node.components.context;
     marks?.reconfigured();
+    integrity.results?.reconfigured();
     network.updateAddresses();
     cluster.recordChanged();
     earlyCommands.review();

@@ -27,6 +27,7 @@ import { abilitiesOf, type Engine, type NodeContext } from "./state/engine.ts";
 import { Events } from "./state/events.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
+import { ResultGate } from "./replica/result_gate.ts";
 import { type Marks, startMarks } from "./replica/marks.ts";
 import { Questions } from "./peers/questions.ts";
 import { Releases } from "./releases/releases.ts";
@@ -94,6 +95,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
   readonly persistence: Persistence;
   readonly history: ChangeHistory<Command, Reply>;
   readonly applier: Applier<Command, Reply, Query, Answer>;
+  readonly gate: ResultGate;
   readonly cluster: PeerAdmission;
   readonly recordUpdates: RecordUpdates;
   readonly probes: PeerProbes;
@@ -166,6 +168,8 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       applied,
     );
     this.applier = applier;
+    const gate = new ResultGate(context);
+    this.gate = gate;
     const stored = machine.durability?.index ?? 0;
     if (isStateOutdated(stored, storage.found)) {
       applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
@@ -177,6 +181,9 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     managed?.attach({
       hashesStoredValues: () => supports(system.cluster.version, "storedDigests"),
       hasSqlEditions: () => supports(system.cluster.version, "sqlRules"),
+      hashesRows: () => supports(system.cluster.version, "confirmedResults"),
+      isCheckingReplay: () => applier.isChecking,
+      followState: () => gate.follow(),
       presentTime: () => this.time.best(),
       holdBatches: () => applier.hold(),
       newSlice: () => new TimeSlice(clock),
@@ -217,16 +224,18 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       onChange: () => this.integrity.replies?.review(),
     });
     this.marks = marks;
-    this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
+    this.compaction = new Compaction({ ...context, applier, disk, gate, machine, probes, snapshots });
     const integrity = new Integrity({
       ...context,
       applier,
       cluster,
+      gate,
       machine,
       marks,
       network,
       snapshots,
       trail,
+      onConfirmed: () => this.history.wake(),
       heldReplies: () => this.writes.heldReplies,
       protocols: () => Object.keys(this.clients.about(identity.id).clients ?? {}),
     });
@@ -247,7 +256,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       cluster,
       compaction: this.compaction,
       isDurable: machine.durability !== undefined,
-      needsEqualStates: machine.durability !== undefined || cluster.hasMarks,
+      needsEqualStates: machine.durability !== undefined || cluster.hasMarks || managed?.rows !== undefined,
       machine,
       network,
       probes,
@@ -282,6 +291,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       ...context,
       cluster,
       disk,
+      gate,
       machine,
       persistence,
       probes,
@@ -338,6 +348,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       ...context,
       cluster,
       offers,
+      results: integrity.results,
       probes,
       queue,
       requests,

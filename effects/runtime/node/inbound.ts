@@ -7,13 +7,20 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId, type Proposal } from "../../../core/entry.ts";
 import { maxRedialMs } from "../../../core/forming/start.ts";
-import type { IgnoreReason, InstallSnapshot, MessageIgnored, PeerMessage } from "../../../core/message.ts";
+import type {
+  ForwardedReadIndex,
+  IgnoreReason,
+  InstallSnapshot,
+  MessageIgnored,
+  PeerMessage,
+} from "../../../core/message.ts";
 import { ABILITIES } from "../../base/abilities.ts";
 import type { SnapshotReceiver } from "../storage/storage.ts";
 import type { ConnectionAbilities, DeclaringHandler } from "../transport/abilities.ts";
 import type { PeerIdentity } from "../transport/transport.ts";
 import { isForwarded } from "../../wire/message_table.ts";
 import type { CloseConnection } from "./state/engine.ts";
+import { decodeBallot } from "./replica/ballots.ts";
 import { isRepairSnapshot } from "./replica/integrity.ts";
 import { receiveNote } from "./replica/reply_check.ts";
 import type { ContainedSelfWatch } from "./leadership/self_watch.ts";
@@ -46,7 +53,7 @@ export class Inbound implements DeclaringHandler {
   }
 
   admit(identity: PeerIdentity): Either<string, void> {
-    const { clients, cluster, connections, network, probes, selfWatch } = this.#parts;
+    const { clients, cluster, connections, integrity, network, probes, selfWatch } = this.#parts;
     const { address, id, session = "" } = identity;
     const peer = cluster.admit(identity);
     if (E.isLeft(peer)) return peer;
@@ -55,17 +62,18 @@ export class Inbound implements DeclaringHandler {
     probes.connected(id);
     network.connected(id);
     connections.admitted(id);
+    integrity.results?.connected(id);
     if (O.isSome(address)) network.announced(id, address.value);
     return E.right(undefined);
   }
 
   /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
   receive(from: NodeId, received: readonly PeerMessage[], violation: CloseConnection): void {
-    const { cluster, connections, engine, integrity: { replies }, network: { rounds }, probes } = this.#parts;
+    const { cluster, connections, engine, network: { rounds }, probes } = this.#parts;
     connections.heard(from);
     const refusal = cluster.received(from);
-    // Notes about replies are disguised as `ForwardedReadIndex`, and do not reach the reducer.
-    const messages = received.filter((one) => one.type !== "ForwardedReadIndex" || !receiveNote(replies, from, one));
+    // Notes and ballots are disguised as `ForwardedReadIndex`, and do not reach the reducer.
+    const messages = received.filter((one) => one.type !== "ForwardedReadIndex" || !this.#receiveDisguised(from, one));
     if (messages.length === 0 && refusal === null) return;
     for (const message of messages) {
       if (message.type === "HeartbeatResponse") rounds.answered(message);
@@ -80,6 +88,14 @@ export class Inbound implements DeclaringHandler {
     violation(`Unexpected ${wrong.type} message with term ${wrong.term}.`);
   }
 
+  /** Returns false if the message is neither a ballot nor a note. */
+  #receiveDisguised(from: NodeId, message: ForwardedReadIndex): boolean {
+    const { replies, results } = this.#parts.integrity;
+    const ballot = results === null ? null : decodeBallot(message.context);
+    if (ballot !== null) results?.hear(from, ballot);
+    return ballot !== null || receiveNote(replies, from, message);
+  }
+
   /** Returns a peer's message, or a record in its place if the reducer must not act on it. Call just before stepping it. */
   gate(message: PeerMessage): PeerMessage | MessageIgnored {
     const moveReason = this.#parts.leadership.whyIgnored(message);
@@ -90,22 +106,25 @@ export class Inbound implements DeclaringHandler {
   }
 
   #whyIgnored(message: PeerMessage): IgnoreReason | null {
-    const { applier, cluster, settings } = this.#parts;
+    const { applier, cluster, integrity, settings } = this.#parts;
     if (cluster.isRefused(message.from)) return "PeerRefused";
     if (message.type === "InstallSnapshot") return this.#isStored(message) ? null : "Unexpected";
     if (!cluster.isConfirmed(message.from)) return "PeerUnconfirmed";
     if (isForwarded(message) || isProtocolViolation(message)) return "Unexpected";
     if (message.type === "Append" && this.#parts.disk.postpones(message)) return "DiskFull";
     // The leader resends these entries. A repair, however, needs the log to advance.
-    const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
+    const awaitsRepair = applier.corruption !== null && !integrity.results?.hasGivenUp;
+    const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && !awaitsRepair;
     return isBacklogged && message.type === "Append" && message.entries.length > 0 ? "Backlog" : null;
   }
 
   /** Two leaders can send the same snapshot at once. Its file is deleted if the first message is ignored. */
   #isStored(message: InstallSnapshot): boolean {
-    const { engine, snapshots } = this.#parts;
-    const { snapshot } = message;
-    return this.#storedSnapshots.has(message) && (snapshot.index <= engine.node.commit || snapshots.has(snapshot));
+    const { engine, integrity, snapshots } = this.#parts;
+    const { from, snapshot } = message;
+    if (!this.#storedSnapshots.has(message)) return false;
+    // The node may have voted again during the transfer.
+    return snapshot.index <= engine.node.commit || (snapshots.has(snapshot) && integrity.mayCopyFrom(from));
   }
 
   request(from: NodeId, payload: Bytes): Promise<Bytes> {
@@ -127,6 +146,9 @@ export class Inbound implements DeclaringHandler {
       // The leader would resend it forever. The reducer replies with the commit index without needing the data.
       this.snapshotReceived(from, message);
       return E.left(`Entries up to index ${node.commit} are already committed here.`);
+    }
+    if (!this.#parts.integrity.mayCopyFrom(from)) {
+      return E.left("The leader has yet to confirm this node's last result.");
     }
     return this.#receiveSnapshot(from, message, size);
   }

@@ -330,6 +330,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
       parts.earlyCommands.review();
       parts.writes.expire(now);
       parts.reads.expire(now);
+      parts.gate.expire(now);
       parts.transfers.expire(now);
       parts.rpc.expire(now);
 
@@ -394,6 +395,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
     parts.writes.close(message);
     for (const ticket of [...this.#appends.keys()]) this.#reportAppend(ticket, E.left("Aborted"));
     parts.reads.close(message);
+    parts.gate.fail(message);
     parts.requests.reportFailures();
     journal.close();
     this.#stopping.abort();

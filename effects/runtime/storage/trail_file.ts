@@ -1,5 +1,5 @@
-// Stores one line of text with the hashes of recent replies (`core/marks/trail.ts`), which the node overwrites before
-// it sends replies. The file is never synced: the page cache survives a killed process, and after a power failure, an
+// Stores one line of text with the hashes of recent replies (`core/marks/trail.ts`) or with a vote (`core/confirm/`),
+// which the node overwrites before it sends replies. The file is never synced: the page cache survives a killed process, and after a power failure, an
 // earlier line or none at all is harmless.
 //
 // The line begins with a checksum of the directory's owner and the text. So a torn write, and the file of a log that

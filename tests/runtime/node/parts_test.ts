@@ -11,7 +11,7 @@ import type { AppendResult } from "../../../effects/runtime/node/state/engine.ts
 import { Events } from "../../../effects/runtime/node/state/events.ts";
 import { SeenRequests } from "../../../effects/runtime/node/peers/peer_rpc.ts";
 import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/contract/raft_node.ts";
-import { Waiter } from "../../../effects/runtime/node/requests/waiter.ts";
+import { Waiter } from "../../../effects/runtime/node/state/waiter.ts";
 import { WriteQueue } from "../../../effects/runtime/node/requests/write_queue.ts";
 import { Writes } from "../../../effects/runtime/node/requests/writes.ts";
 import { left } from "../../support/either.ts";

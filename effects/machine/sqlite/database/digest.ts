@@ -138,9 +138,7 @@ export function hashRows(
     for (const value of row as SqlValue[]) {
       hash.add(endsTextAtNul && typeof value === "string" ? value.split("\0", 1)[0] : value);
     }
-    // Without further mixing, moving an amount from one row to another could leave the sum unchanged.
-    hash.word(hash.high);
-    hash.word(hash.high);
+    hash.finishRow();
     sum.low = (sum.low + hash.low) | 0;
     sum.high = (sum.high + hash.high) | 0;
     return isAborted?.() ? INTERRUPT : null;

@@ -154,6 +154,8 @@ export class Writer {
     this.#sinceCommitMs += ms;
     if (this.#unsyncedMs !== null) this.#unsyncedMs += ms;
     if (this.#sinceCommitMs < COMMIT_MS || this.#pinning !== null || this.#isMigrating) return;
+    // The earlier code must still find the old rows if this replay turns out to differ.
+    if (this.node?.isCheckingReplay()) return;
 
     this.#sinceCommitMs = 0;
     // While a reader prevents checkpoints, moving pages would only take more space.

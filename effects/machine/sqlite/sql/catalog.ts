@@ -1,5 +1,6 @@
 // What the rules for SQL need to know about a schema. Names are in lower case, because SQLite ignores their case.
 import type { DatabaseSync } from "node:sqlite";
+import { OWN_PREFIX } from "./edition.ts";
 import { computesText } from "./exact_text.ts";
 import { nameOf, tokenize } from "./tokens.ts";
 
@@ -49,6 +50,17 @@ export class Catalog {
     return this.#database.prepare("SELECT name FROM pragma_table_info(?, 'main')").all(table).map(({ name }) =>
       String(name)
     );
+  }
+
+  /** Whether `name` is a user's ordinary table. */
+  takesTriggers(name: string): boolean {
+    return this.has(name) && !name.startsWith("sqlite_") && !name.startsWith(OWN_PREFIX);
+  }
+
+  /** The columns that are not computed at each read. */
+  storedColumnsOf(table: string): readonly string[] {
+    const query = "SELECT name FROM pragma_table_xinfo(?, 'main') WHERE hidden <> 2";
+    return this.#database.prepare(query).all(table).map(({ name }) => String(name));
   }
 
   isFullText(name: string): boolean {

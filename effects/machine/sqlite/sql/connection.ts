@@ -9,10 +9,10 @@ import { REFUSE_ODD_TEXT, refuseOddText, withTextChecks } from "./exact_text.ts"
 import { useLogTime } from "./log_time.ts";
 import { CODES, current, withExactArrays } from "./node_sqlite.ts";
 import { addReportFunctions } from "./report_functions.ts";
+import { RowChanges } from "./row_changes.ts";
 import { describeExhausted, isNearLastRowid, RowidWatch } from "./rowids.ts";
 import { describeCompileError, Inspection, type Objections, type StatementKind } from "./rules.ts";
 import type { Place } from "./text_rules.ts";
-import { ValueHash } from "./value_hash.ts";
 import { fromStored, type SqlParameter, type SqlRow, type SqlValue, toBound, toRow } from "./values.ts";
 
 /**
@@ -51,6 +51,8 @@ export interface Prepared {
   /** Why a row cannot be an object, or null. */
   readonly ambiguity: string | null;
   readonly inserted: ReadonlySet<string>;
+  /** The table that it writes to, if no trigger can hash the rows of that table. */
+  readonly unwatched: string | null;
   /** Returns the exhausted tables among those that it fills, as far as no trigger watches them. See `rowids.ts`. */
   readonly exhaustionCheck: StatementSync | null;
 }
@@ -84,8 +86,8 @@ export class Connection {
   readonly database: DatabaseSync;
   /** The first local failure. After it, the state of the transaction is unknown. */
   failure: Error | null = null;
-  /** A hash of the values and the row counts of the writes in the last call of `within`. */
-  readonly effect: ValueHash = new ValueHash();
+  /** Hashes the rows that the last call of `within` has changed, once `hashRows` has been called. */
+  readonly changed: RowChanges;
   /** The numbers of rows that the last call of `within` has deleted, and has inserted or updated. */
   readonly rows: { deleted: number; written: number } = { deleted: 0, written: 0 };
   /** The log time, which is `'now'` in SQL. */
@@ -139,6 +141,7 @@ export class Connection {
     useLogTime(this);
     this.define(REFUSE_ODD_TEXT, refuseOddText);
     this.#rowids = new RowidWatch(this);
+    this.changed = new RowChanges(database);
     // A denial would have a result code of its own, so the statement is compiled, and then never run.
     current(database).setAuthorizer((...action) => {
       this.#inspection?.observe(...action);
@@ -201,13 +204,28 @@ export class Connection {
   forgetStatements(): void {
     this.useEdition(null);
     if (!this.#appliesCommands) return;
-    this.#rowids.stop();
+    this.#removeTriggers();
     if (this.edition !== FIRST_EDITION) this.#rowids.start();
+  }
+
+  /** Call before each batch whose commands are hashed. */
+  hashRows(): void {
+    if (this.failure !== null) throw this.failure;
+    try {
+      if (!this.changed.isStarted) this.changed.start(this.catalog);
+    } catch (error) {
+      throw this.fail(error);
+    }
+  }
+
+  #removeTriggers(): void {
+    this.#rowids.stop();
+    this.changed.isStarted = false;
   }
 
   /** Call before the transaction of a migration begins, and `forgetStatements` after it. */
   beginMigration(): void {
-    if (this.#appliesCommands) this.#rowids.stop();
+    if (this.#appliesCommands) this.#removeTriggers();
   }
 
   /** Overrides the stored edition, until `forgetStatements`. */
@@ -236,7 +254,7 @@ export class Connection {
     if (this.failure !== null) throw this.failure;
     this.#access = access;
     this.time = time;
-    this.effect.reset();
+    this.changed.restore(0);
     this.rows.deleted = 0;
     this.rows.written = 0;
     let result: A;
@@ -332,7 +350,7 @@ export class Connection {
 
   #prepared(text: string, compiled: StatementSync, inspection: Inspection, place: Place): Prepared {
     const { catalog } = this;
-    const { inserted, kind, parameters, written } = inspection;
+    const { inserted, kind, named, parameters, written } = inspection;
     const results = compiled.columns();
     const columns = results.map(({ name }) => name);
     const checks = this.edition === FIRST_EDITION && place !== "report"
@@ -350,6 +368,7 @@ export class Connection {
       columns,
       written,
       inserted,
+      unwatched: named !== null && catalog.tables.includes(named) && !catalog.takesTriggers(named) ? named : null,
       hasTextCheck: checks !== null && checks.stored.length > 0,
       objections: inspection.objections(catalog),
       ambiguity: whyAmbiguous(columns),
@@ -399,11 +418,16 @@ export class Connection {
   #execute(prepared: Prepared, values: readonly unknown[], wanted: WantedRows): SqlValue[][] {
     const bound = bind(prepared, values);
     this.objectTo(whyIllFormed(values));
+    const before = this.changed.save();
     try {
       this.#changes = 0;
       return prepared.kind === "read" ? read(prepared.statement, bound, wanted) : this.#write(prepared, bound);
     } catch (error) {
-      throw this.#classify(error);
+      const shared = this.#classify(error);
+      // A statement that fails is undone, unless it has `OR FAIL`. SQLite then still counts its rows.
+      const isUndone = this.changed.save() !== before && this.own("SELECT changes() AS count").get()?.count === 0;
+      if (isUndone) this.changed.restore(before);
+      throw shared;
     }
   }
 
@@ -430,15 +454,15 @@ export class Connection {
     return this.#rowids.guarded(inserted, () => this.#change(prepared, bound));
   }
 
-  #change({ columns, hasTextCheck, kind, statement }: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
+  #change(prepared: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
+    const { columns, hasTextCheck, kind, statement, unwatched } = prepared;
     // SQLite checks foreign keys at the end of a statement, so one with RETURNING must be read to its end.
     const hasRows = columns.length > 0 || hasTextCheck;
     const rows = hasRows ? read(statement, bound, "all") : NO_ROWS;
     const changes = hasRows ? rows.length : Number(statement.run(...bound).changes);
     if (hasTextCheck) { for (const row of rows) row.pop(); }
     // The text is left out, because an upgrade of an ORM may change it.
-    for (const value of bound) this.effect.add(value);
-    this.effect.word(changes);
+    if (unwatched !== null && changes > 0) this.changed.addStatement(unwatched, bound, changes);
     this.#changes = changes;
     if (kind === "delete") this.rows.deleted += changes;
     else this.rows.written += changes;

@@ -129,7 +129,7 @@ export class RowidWatch {
   /** The quoted names by which a statement can set the rowid of a user's ordinary table. Empty for any other table. */
   #rowidNames(table: string): readonly string[] {
     const { catalog, database } = this.#connection;
-    if (!catalog.has(table) || table.startsWith("sqlite_") || table.startsWith(OWN_PREFIX)) return [];
+    if (!catalog.takesTriggers(table)) return [];
     // A primary key has an index unless it is the rowid. That index refers to the rowid, as column -1, if there is one.
     const lowest = database.prepare(
       `SELECT min(cid) AS cid FROM pragma_index_list(?, 'main') AS list, pragma_index_xinfo(list.name, 'main')

@@ -103,6 +103,8 @@ export class Inspection {
   readonly written: Set<string> = new Set();
   /** Those of them into which it inserts. */
   readonly inserted: Set<string> = new Set();
+  /** The one that the statement itself names, or null if it only reads. */
+  named: string | null = null;
   readonly #text: string;
   readonly #tokens: readonly Token[];
   readonly #place: Place;
@@ -146,6 +148,7 @@ export class Inspection {
     this.problem ??= this.#whyRefused(action, table, name, database);
     if (this.#hasInternalActions) return;
     if (isWrite || action === CODES.SQLITE_DELETE) this.written.add(table);
+    if ((isWrite || action === CODES.SQLITE_DELETE) && inner === null) this.named ??= table;
     if (action === CODES.SQLITE_INSERT) this.inserted.add(table);
     if (isWrite && inner === null) this.#target ??= { table, isInsert: action === CODES.SQLITE_INSERT, updated: [] };
     if (action === CODES.SQLITE_UPDATE && table === this.#target?.table) this.#target.updated.push(second ?? "");

@@ -49,6 +49,12 @@ export class ValueHash {
     }
   }
 
+  /** Call before a row's hash is added to a sum. Otherwise, moving an amount between two rows could leave the sum unchanged. */
+  finishRow(): void {
+    this.word(this.high);
+    this.word(this.high);
+  }
+
   #addScratch(tag: number): void {
     this.word(tag);
     this.word(SCRATCH.getInt32(0));

@@ -153,6 +153,8 @@ export interface IntegrityStatus {
   readonly problem: "logLost" | "stateCorrupt" | "replicasDiffer" | "checkFails";
   /** The evidence and the next step. */
   readonly message: string;
+  /** Set once a machine in SQLite has computed a wrong result in this process. `/ready` then fails until a restart. */
+  readonly haltsDeploy?: boolean;
 }
 
 /** A member, as seen by the reporting node. */

@@ -99,7 +99,7 @@ export class Membership<Reply> {
     // Each attempt waits one election timeout for a quorum. Only voters that are loading a snapshot justify another one.
     for (;;) {
       const quorum = new LiveQuorum(this.#parts, changes);
-      const checks = { isSafe: (): boolean => quorum.poll(), isDone };
+      const checks = { isSafe: (): boolean => quorum.poll(), isDone, isForced: changes.force };
       const outcome = await this.#proposer.replicate(this.#remainingChanges(changes), update, remaining, checks);
       if (E.isRight(outcome) || !quorum.awaitsSnapshots || this.#parts.engine.node.role !== "leader") return outcome;
       // The change has not been proposed, so it has no effect, unless a promised promotion completes it later.

@@ -13,7 +13,7 @@ import { stepResign } from "../../../../core/succession.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { Requests } from "../requests/requests.ts";
-import { Waiter } from "../requests/waiter.ts";
+import { Waiter } from "../state/waiter.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { LeaderWork } from "./leader_work.ts";
 

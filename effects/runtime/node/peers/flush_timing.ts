@@ -2,7 +2,8 @@
 // Three kinds are not urgent and wait briefly to share a write with later messages:
 //
 // - An empty `Append`, which only carries the commit index. With one sequential client, delaying it saves two of five
-// writes. It is urgent while followers have clients of their own, who wait for that index.
+// writes. It is urgent while followers have clients of their own, who wait for that index, and if the leader's own clients
+// wait for that follower's vote.
 // - An `AppendResponse` that repeats the last acknowledged index.
 // - A read `Heartbeat` to a follower that was not needed for the previous read quorum.
 import * as O from "fp-ts/lib/Option.js";
@@ -33,6 +34,8 @@ export class FlushTiming {
   #acknowledged = 0;
   /** When a follower last forwarded a client request. */
   #askedAt = -Infinity;
+  /** Whether the leader's replies wait until this peer has applied their entries (`replica/ballots.ts`). */
+  awaitsVoteOf: (peer: NodeId) => boolean = () => false;
 
   /** `flush` writes the buffered messages of the given peers. */
   constructor(
@@ -54,6 +57,12 @@ export class FlushTiming {
     } else {
       this.#urgent.add(message.to);
     }
+  }
+
+  /** Schedules the flush of a ballot that was just buffered. */
+  ballotSent(to: NodeId, isUrgent: boolean): void {
+    if (isUrgent) this.#urgent.add(to);
+    else this.#flushWithin(MAX_DELAY_MS, to);
   }
 
   /** Records that a follower forwarded a client request. */
@@ -102,7 +111,7 @@ export class FlushTiming {
 
   #mayDelay(message: PeerMessage): boolean {
     if (message.type === "Append") {
-      return message.entries.length === 0 && !this.followersHaveClients;
+      return message.entries.length === 0 && !this.followersHaveClients && !this.awaitsVoteOf(message.to);
     }
     if (message.type !== "AppendResponse" || O.isSome(message.hint)) return false;
     const isRepeated = message.index === this.#acknowledged;

@@ -437,8 +437,8 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   #nextBatch(): ApplyBatch<Command, Reply> {
-    const { skip, system } = this.#parts;
-    const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip);
+    const { abilities, skip, system } = this.#parts;
+    const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip, abilities.machine.managed?.rows);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
     for (let entry = this.#queue.first; entry !== null; entry = this.#queue.first) {
       if (isConfChange(entry) || !batch.takes(entry)) break;

@@ -16,6 +16,8 @@ import { StorageFailure } from "../../storage/storage.ts";
 import { CommandThrew } from "../../../machine/command_threw.ts";
 import { MachineMisuse } from "../../../machine/machine_misuse.ts";
 import { type Batch, type Codec, StateCorruption } from "../../../machine/state_machine.ts";
+import type { HashedRows } from "../../../machine/managed.ts";
+import { supports } from "../state/cluster_versions.ts";
 import type { SystemState } from "../state/system_state.ts";
 
 /** How to determine an entry's outcome once the batch has been applied. */
@@ -34,6 +36,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   readonly #codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> };
   readonly #system: SystemState;
   readonly #skip: readonly number[];
+  readonly #rows: HashedRows | undefined;
   readonly #entries: Entry[] = [];
   /** One for each entry. */
   readonly #plans: Plan[] = [];
@@ -46,12 +49,14 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   #time = 0;
   #replies: readonly Reply[] | null = null;
 
-  /** Entries whose index is in `skip` are treated as empty. */
+  /** Entries whose index is in `skip` are treated as empty. With `rows`, the commands are added to the running hash. */
   constructor(
     codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> },
     system: SystemState,
     skip: readonly number[] = [],
+    rows?: HashedRows,
   ) {
+    this.#rows = supports(system.cluster.version, "confirmedResults") ? rows : undefined;
     this.#codec = codec;
     this.#system = system;
     this.#skip = skip;
@@ -122,7 +127,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   /** An arrow function, so that state machines can destructure it from the batch. */
   readonly records = (replies: readonly Reply[]): readonly SystemRecord[] => {
-    this.#cacheReplies(replies);
+    this.#record(replies);
     return this.#system.changes();
   };
 
@@ -134,7 +139,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
         `The state machine gave ${count} replies to ${this.#commands.length} commands: \`apply\` returns one for each.`,
       );
     }
-    this.#cacheReplies(replies);
+    this.#record(replies);
     this.#system.forgetChanges();
   }
 
@@ -223,10 +228,12 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     }
   }
 
-  /** Encodes the replies that sessions cache. Runs only once, because encoding is expensive. */
-  #cacheReplies(replies: readonly Reply[]): void {
+  /** Adds the outcomes to the system state: the hash of the rows, and the replies that sessions cache. Runs only once. */
+  #record(replies: readonly Reply[]): void {
     if (this.#replies !== null) return;
     this.#replies = replies;
+    const rows = this.#rows;
+    if (rows !== undefined) this.#indexes.forEach((index, at) => this.#system.results.add(index, rows.hashOf(at)));
     for (const { kept, position } of this.#kept) kept.reply = this.#encoded(replies[position]);
   }
 

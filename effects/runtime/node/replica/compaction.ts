@@ -13,12 +13,14 @@ import type { NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "./disk_space.ts";
+import type { ResultGate } from "./result_gate.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 
 interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly applier: ApplyProgress;
   readonly disk: DiskWatch;
+  readonly gate: Pick<ResultGate, "limit">;
   readonly probes: PeerProbes;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
 }
@@ -206,10 +208,13 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (to > Math.max(log.snapshot.index, this.#compacted)) this.#discard(to, Math.min(covered, applied));
   }
 
-  /** Discards the entries up to `to`. The state is durable up to `covered`. */
-  #discard(to: number, covered: number): void {
-    const { engine, events, snapshots } = this.#parts;
+  /** Discards the entries up to `wanted`, as far as they are confirmed. The state is durable up to `covered`. */
+  #discard(wanted: number, covered: number): void {
+    const { engine, events, gate, snapshots } = this.#parts;
     const { log, configuration } = engine.node;
+    // A follower must be able to compute an unconfirmed result itself, because it may refuse a snapshot in its place.
+    const to = Math.min(wanted, gate.limit);
+    if (to <= Math.max(log.snapshot.index, this.#compacted)) return;
     const id = log.idAt(covered);
     // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
     engine.deliver({ type: "SnapshotAvailable", index: id.index, term: id.term, configuration, data: NO_BYTES });
@@ -238,7 +243,7 @@ export class Compaction<Command, Reply, Query, Answer> {
       (peer) => probes.reportOf(peer)?.applied,
     );
     const needed = this.#parts.disk.neededIndexes().filter((index) => index >= engine.node.log.snapshot.index);
-    return Math.min(to, ...[...held, ...needed].filter(fits));
+    return Math.min(to, this.#parts.gate.limit, ...[...held, ...needed].filter(fits));
   }
 
   /** Retains at most half of the byte limit, assuming entries of average size. */

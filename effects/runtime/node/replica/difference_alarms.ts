@@ -32,9 +32,7 @@ export interface AlarmParts extends ReplicaCheckParts {
 }
 
 const AWAITS_DIGESTS = {
-  what: "its commands have written other rows than those of a peer, or another program has written to its database, " +
-    "so it answers no request until the databases are compared",
-  advice: "If a release has changed what a deployed version does, halt the deploy, and roll this node back.",
+  what: "another program has written to its database, so it answers no request until the databases are compared",
 };
 
 export class DifferenceAlarms {

@@ -17,6 +17,7 @@ import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.t
 import { LogRepair } from "./log_repair.ts";
 import { ReplicaCheck } from "./replica_check.ts";
 import { ReplyCheck, type ReplyCheckParts } from "./reply_check.ts";
+import { ResultCheck, type ResultCheckParts } from "./result_check.ts";
 import { StateRepair, type StateRepairParts } from "./state_repair.ts";
 import { type AlarmParts, DifferenceAlarms, type IntegrityAlarm, messageOf } from "./difference_alarms.ts";
 
@@ -28,15 +29,25 @@ const CONNECT_MS = 3_000;
 
 const DISPUTED = "This node serves no requests until it is repaired, because its state differs from that of its peers.";
 
-type IntegrityParts = AlarmParts & StateRepairParts & Omit<ReplyCheckParts, "check"> & {
-  readonly applier: Pick<AnyApplier, "awaitedIndex" | "checkReplay" | "setDispute">;
-};
+/** The status between a wrong result and the tick that names its entry. */
+const WRONG_RESULTS: IntegrityStatus = { problem: "replicasDiffer", message: "This node has computed a wrong result." };
+
+type IntegrityParts =
+  & AlarmParts
+  & Omit<StateRepairParts, "mayCopyFrom">
+  & Omit<ReplyCheckParts, "check">
+  & Omit<ResultCheckParts, "check" | "onOutvoted">
+  & {
+    readonly applier: Pick<AnyApplier, "awaitedIndex" | "checkReplay" | "setDispute">;
+  };
 
 export class Integrity {
   readonly check: ReplicaCheck;
   readonly repair: StateRepair;
   /** Null for raftfold's own machines, whose rules never change, and without checks. */
   readonly replies: ReplyCheck | null;
+  /** Null unless the machine hashes its rows. */
+  readonly results: ResultCheck | null;
   readonly #parts: IntegrityParts;
   readonly #log: LogRepair;
   readonly #differences: DifferenceAlarms;
@@ -46,13 +57,19 @@ export class Integrity {
 
   constructor(parts: IntegrityParts) {
     this.#parts = parts;
-    this.repair = new StateRepair(parts);
+    this.repair = new StateRepair({ ...parts, mayCopyFrom: (donor) => this.mayCopyFrom(donor) });
     this.#log = new LogRepair(parts);
     const hasReplyCheck = parts.settings.integrityCheckMs > 0 && !parts.abilities.machine.hasFixedRules;
     this.check = new ReplicaCheck(parts, hasReplyCheck, ({ divergence, donors }) => {
       this.#repairOutvoted(donors, O.toNullable(divergence));
     });
     this.replies = hasReplyCheck ? new ReplyCheck({ ...parts, check: this.check }) : null;
+    const onOutvoted = (reason: string, donors: readonly NodeId[]): void => {
+      this.check.outvoted(donors);
+      this.repair.replace(reason, donors);
+    };
+    const hashesRows = parts.abilities.machine.managed?.rows !== undefined;
+    this.results = hashesRows ? new ResultCheck({ ...parts, check: this.check, onOutvoted }) : null;
     this.#differences = new DifferenceAlarms(parts, this.check, this.replies);
     if (parts.marks === null || parts.marks.donor === null) return;
     // The log is replayed first, so that the node knows the current members, and saves all of its own state.
@@ -64,8 +81,14 @@ export class Integrity {
 
   /** The most urgent problem at the last tick. */
   get status(): IntegrityStatus | undefined {
+    if (this.results?.haltsDeploy) return { ...this.#status ?? WRONG_RESULTS, haltsDeploy: true };
     const message = this.#parts.marks?.error ?? null;
     return message === null ? this.#status : { problem: "replicasDiffer", message };
+  }
+
+  /** Whether a snapshot of `donor` may replace this node's state now. */
+  mayCopyFrom(donor: NodeId): boolean {
+    return this.results?.mayCopyFrom(donor) ?? true;
   }
 
   /** Returns the response to a peer's request, or null if it is not an integrity request. */
@@ -79,6 +102,8 @@ export class Integrity {
         return this.#parts.marks?.respond(from, request.report) ?? NO_BYTES;
       case "Snapshot":
         return Uint8Array.of(this.repair.donate(from, request.index));
+      case "Results":
+        return this.results?.respond(request) ?? NO_BYTES;
       case "Entries":
         return encode(this.#log.entriesFrom(request.first), writeEntries);
     }
@@ -103,6 +128,7 @@ export class Integrity {
     const reason = `The operator has requested the state of node ${donor}.`;
     logger.log("warn", reason);
     this.repair.replace(reason, [donor]);
+    this.results?.withdraw();
     this.#status = { problem: "stateCorrupt", message: reason };
     return null;
   }
@@ -114,6 +140,7 @@ export class Integrity {
     trail.restart(snapshot.index);
     this.check.restored();
     this.replies?.restored(snapshot.index);
+    this.results?.restored();
     marks?.restored(donor);
     if (isRepair) logger.log("warn", "The state was repaired from a peer's snapshot", { index: snapshot.index });
     this.#copyIfChosen(); // The leader's snapshot may have come before the donor's.
@@ -130,13 +157,18 @@ export class Integrity {
     const { divergence } = this.check;
     const difference = this.#differences.current();
     if (difference !== null) this.#raise(difference);
-    if (marks === null && (settings.strictReplay || abilities.machine.hasFixedRules)) {
-      applier.setDispute(this.check.isDisputed && applier.corruption === null ? DISPUTED : null);
+    this.results?.tick();
+    if (marks === null) {
+      const obeysDigests = settings.strictReplay || abilities.machine.hasFixedRules;
+      const isDisputed = (obeysDigests && this.check.isDisputed) || this.results?.isDisputed;
+      applier.setDispute(isDisputed && applier.corruption === null ? DISPUTED : null);
     }
     this.replies?.tick();
 
     this.#repairState(divergence);
     this.#repairLog();
+    const wrongResults = this.results?.alarm() ?? null;
+    if (wrongResults !== null) this.#raise(wrongResults);
   }
 
   #alertIfCheckFails(): void {
@@ -149,7 +181,7 @@ export class Integrity {
 
   #repairState(divergence: Divergence | null): void {
     const { applier: { corruption }, identity: { id } } = this.#parts;
-    if (corruption === null || this.#awaitsLeaderSnapshot) return;
+    if (corruption === null || this.#awaitsLeaderSnapshot || this.results?.hasGivenUp) return;
     this.#alert("stateCorrupt", id, `its state needs repair from a peer. ${corruption.replace(/\.$/, "")}`);
     const outvoted = divergence !== null && divergence.majority.length > 0 ? divergence.differing : [];
     this.repair.tick(peersOf(this.#parts).filter((peer) => !outvoted.includes(peer)));

@@ -21,7 +21,12 @@ export type IntegrityRequest =
   /** Asks for log entries. The response is a list of entries that starts with `first`, or is empty. */
   | { readonly type: "Entries"; readonly first: EntryId }
   /** Only for a peer that has announced `hasMarks`. The response is that peer's own report. */
-  | { readonly type: "Marks"; readonly report: Bytes };
+  | { readonly type: "Marks"; readonly report: Bytes }
+  /** Asks for the running hash after each of these entries, to name the one at which two nodes differ. */
+  | { readonly type: "Results"; readonly first: number; readonly last: number };
+
+/** A response to `Results` has at most this many hashes. */
+export const MAX_ASKED_RESULTS = 16_384;
 
 /** The response to `Digests`. */
 export interface Report {
@@ -66,7 +71,7 @@ export async function ask(
 }
 
 /** Indexed by wire code. */
-const REQUEST_TYPES = ["Digests", "Snapshot", "Entries", "Marks"] as const;
+const REQUEST_TYPES = ["Digests", "Snapshot", "Entries", "Marks", "Results"] as const;
 
 export function encodeRequest(request: IntegrityRequest): Bytes {
   return encode(request, (writer) => {
@@ -75,6 +80,7 @@ export function encodeRequest(request: IntegrityRequest): Bytes {
     if (request.type === "Snapshot") writer.varint(request.index);
     if (request.type === "Entries") writeEntryId(writer, request.first);
     if (request.type === "Marks") writer.bytes(request.report);
+    if (request.type === "Results") [request.first, request.last].forEach((index) => writer.varint(index));
   });
 }
 
@@ -85,6 +91,7 @@ export function decodeRequest(payload: Bytes): IntegrityRequest | null {
   const decoded = decode(payload.subarray(2), (reader): IntegrityRequest => {
     if (type === "Digests") return { type };
     if (type === "Marks") return { type, report: reader.bytes() };
+    if (type === "Results") return { type, first: reader.varint(), last: reader.varint() };
     return type === "Snapshot" ? { type, index: reader.varint() } : { type, first: readEntryId(reader) };
   });
   return E.isRight(decoded) ? decoded.right : null;
@@ -107,6 +114,17 @@ export function decodeDigests(scheme: string, payload: Bytes): Report | null {
     return isComparable ? report : null;
   });
   return E.isRight(decoded) ? decoded.right : null;
+}
+
+/** A hash that the node no longer has is sent as 0. */
+export function encodeResults(hashes: readonly (number | null)[]): Bytes {
+  return encode(hashes, (writer) => [hashes.length, ...hashes].forEach((value) => writer.varint(value ?? 0)));
+}
+
+/** Returns no hashes if the response is malformed. */
+export function decodeResults(payload: Bytes): readonly (number | null)[] {
+  const decoded = decode(payload, (reader) => Array.from({ length: reader.count() }, () => reader.varint() || null));
+  return E.isRight(decoded) ? decoded.right : [];
 }
 
 export function encodeMarksReport(report: GuardReport): Bytes {

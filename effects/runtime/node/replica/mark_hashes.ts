@@ -8,9 +8,10 @@ export type MarkedMachine = Pick<StateMachine<never, never>, "digest" | "durabil
 
 /**
  * The kind for the version in force, or null if the machine has no marks. One with `durability` resumes from its own state, and replays no log.
+ * One that hashes its rows checks its replay by those.
  */
 export function markKindFor(machine: MarkedMachine): MarkKind | null {
-  if (machine.durability !== undefined || hasFixedRules(machine)) return null;
+  if (machine.durability !== undefined || hasFixedRules(machine) || managedOf(machine)?.rows !== undefined) return null;
   return markKindOf({
     state: managedOf(machine)?.marking?.state ?? "hidden",
     hasDigest: machine.digest !== undefined,

@@ -88,7 +88,7 @@ export function startMarks(parts: MarksParts): Marks | null {
   if (settings.strictReplay && settings.integrityCheckMs > 0 && markKindFor(machine) !== null) return new Marks(parts);
   // Without marks, the history may change unnoticed, and the old ones would then stop a later start.
   local.save({ ...local.metadata, marks: undefined });
-  if (storage.found.trail) storage.writeTrail?.("");
+  if (storage.found.trail && parts.abilities.machine.managed?.rows === undefined) storage.writeTrail?.("");
   return null;
 }
 

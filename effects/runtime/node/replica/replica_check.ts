@@ -31,7 +31,14 @@ export interface ReplicaCheckParts extends PeerParts {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
     AnyApplier,
-    "corruption" | "dequeued" | "index" | "isRestoring" | "isWithheld" | "suspendIfCorrupt" | "whenAtRest"
+    | "corruption"
+    | "dequeued"
+    | "index"
+    | "isChecking"
+    | "isRestoring"
+    | "isWithheld"
+    | "suspendIfCorrupt"
+    | "whenAtRest"
   >;
   /** Marks include the `digest`, so a node that has them compares nothing here. */
   readonly marks: Marks | null;
@@ -149,9 +156,9 @@ export class ReplicaCheck {
     this.#change({ type: "Edited", voters: this.#parts.engine.node.configuration.voters });
   }
 
-  /** Call with whether the node holds its replies back because a peer has written something else. */
-  suspected(hasOtherWrites: boolean): void {
-    this.#step({ type: "Suspected", hasOtherWrites });
+  /** Call when a majority has had other results. The repair then continues after a restart. */
+  outvoted(donors: readonly NodeId[]): void {
+    this.#change({ type: "Outvoted", donors });
   }
 
   /** Call when a snapshot has replaced the state. */
@@ -179,8 +186,9 @@ export class ReplicaCheck {
 
   /** Whether a check may begin, and the last one began at least this many periods ago. */
   #isDue(periods: number): boolean {
-    const { applier, clock, signal } = this.#parts;
+    const { applier, clock, marks, signal } = this.#parts;
     if (this.#periodMs === 0 || this.#isChecking || applier.corruption !== null || signal.aborted) return false;
+    if (applier.isChecking && marks === null) return false; // A digest would commit a replay that may differ.
     return clock.now() - this.#checkedAt >= periods * this.#periodMs;
   }
 

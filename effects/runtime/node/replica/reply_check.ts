@@ -1,7 +1,8 @@
 // Compares a node's replies with those of its peers, so that a changed or nondeterministic `apply` is noticed within a round trip.
 //
 // Replies that differ prove nothing, because a release may reword one. So the nodes then compare their states, and this class holds
-// the replies of local callers back until the guard has decided. docs/maintainers/integrity.md defines the terms.
+// the replies of local callers back until the guard has decided. A machine whose results are confirmed (`result_check.ts`)
+// needs only the comparisons of the states, after an edit or a copy. docs/maintainers/integrity.md defines the terms.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { majorityAt } from "../../../../core/marks/replies.ts";
@@ -10,7 +11,7 @@ import { managedOf } from "../../../machine/abilities.ts";
 import type { ManagedMachine } from "../../../machine/managed.ts";
 import { ReplyExchange } from "../../../machine/marks/reply_exchange.ts";
 import type { Note } from "../../../machine/marks/note.ts";
-import { EFFECT_BITS, type ReplyTrail } from "../../../machine/marks/reply_trail.ts";
+import type { ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { Slab } from "../../../wire/slab.ts";
@@ -30,6 +31,9 @@ export interface HeldReplies {
   hold(): void;
   /** With a `failure`, the callers get that in place of their replies. */
   release(failure: string | null): void;
+  /** Call when the gate (`result_gate.ts`) has opened further. */
+  releaseConfirmed(): void;
+  failUnconfirmed(failure: string): void;
 }
 
 export interface ReplyCheckParts extends PeerParts {
@@ -81,7 +85,7 @@ export class ReplyCheck {
       node: () => engine.node,
       now: () => clock.now(),
       waitMs: () => this.#states === null ? 0 : settings.electionMs,
-      showsOtherWrites: (bits) => this.#states !== null && hasOwnDigest && bits % 2 ** EFFECT_BITS !== 0,
+      ignoresReplies: this.#managed?.rows !== undefined,
       hashMs: () => marks?.hashMs ?? Infinity, // A digest may take minutes.
       onDifference: (peer, isFirst) => this.#differs(peer, isFirst),
     });
@@ -101,16 +105,15 @@ export class ReplyCheck {
 
   /** Whether this database may have other rows than a peer, and answers nothing until the digests have decided. */
   get awaitsDigests(): boolean {
-    const isUnconfirmed = this.#parts.check.awaitsPeers && this.#parts.clock.now() >= this.#quietUntil;
-    return this.#isHolding && (isUnconfirmed || this.#exchange.hasOtherWrites);
+    return this.#isHolding && this.#parts.check.awaitsPeers && this.#parts.clock.now() >= this.#quietUntil;
   }
 
   /** Call before the batch's replies leave. */
   batchApplied<Command, Reply>(batch: ApplyBatch<Command, Reply>): void {
     const { trail } = this.#parts;
-    const { indexes } = batch;
+    const indexes = this.#managed?.rows === undefined ? batch.indexes : [];
     for (let position = this.#firstExactReply(batch); position < indexes.length; position++) {
-      trail.add(indexes[position], batch.replyAt(position), this.#managed?.effectOf?.(position));
+      trail.add(indexes[position], batch.replyAt(position));
     }
     this.#exchange.compare(batch.index);
     if (this.#noticeEdit()) this.review();
@@ -166,7 +169,7 @@ export class ReplyCheck {
 
   /** Holds or releases the replies. Call when the guard or the digests have news. */
   review(): void {
-    const { applier, check, marks } = this.#parts;
+    const { applier, marks } = this.#parts;
     this.#exchange.want(marks?.wantedIndex ?? 0);
     this.#noticeEdit();
     // A digest may take minutes, which a release that only rewords a reply must not cost. So only a mark extends the wait.
@@ -176,7 +179,6 @@ export class ReplyCheck {
       marks?.isHashing ?? false,
     );
     const isWrong = applier.dispute !== null || applier.corruption !== null;
-    if (!isWrong) check.suspected(isContested && this.#exchange.hasOtherWrites);
     const mustHold = isContested || (this.#states?.awaitsPeers ?? false);
     this.#setHolding(mustHold && !isWrong, isWrong ? WRONG_STATE : null);
     this.#followLeader();

@@ -28,6 +28,8 @@ export interface StateRepairParts extends PeerParts {
     AnyMachineSnapshots,
     "failed" | "file" | "fileWith" | "mayBeOversized" | "isMaking" | "keepState" | "room"
   >;
+  /** Whether the donor's state may replace this node's vote. */
+  readonly mayCopyFrom: (donor: NodeId) => boolean;
 }
 
 /** Both sides of a repair: the node that needs a snapshot, and the donor that sends one. */
@@ -62,7 +64,7 @@ export class StateRepair {
   /** Call on every tick while the state is corrupt. `peers` are those that are not known to have diverged. */
   tick(peers: readonly NodeId[]): void {
     const { applier, clock, engine, snapshots } = this.#parts;
-    const donors = this.#donors ?? peers;
+    const donors = (this.#donors ?? peers).filter(this.#parts.mayCopyFrom);
     // A snapshot of the bad state that is still being written could overwrite the donor's.
     if (applier.isRestoring || snapshots.isMaking) return;
     if (snapshots.room.isLacking) this.#progressAt = null; // The peers are not at fault.
@@ -85,7 +87,7 @@ export class StateRepair {
   whyUnusable(from: NodeId, { index, term }: Snapshot): string | null {
     const { applier, engine: { node } } = this.#parts;
     const awaitsSnapshot = applier.corruption !== null && !applier.isRestoring && !this.#isUnsaved;
-    const isDonor = this.#donors?.includes(from) ?? true;
+    const isDonor = (this.#donors?.includes(from) ?? true) && this.#parts.mayCopyFrom(from);
     if (!awaitsSnapshot || !isDonor) return `This node needs no repair snapshot from node ${from}.`;
     const isUsable = index >= applier.dequeued && index <= Math.min(node.commit, node.stable) &&
       node.log.matches(index, term);

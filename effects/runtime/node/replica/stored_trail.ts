@@ -1,11 +1,28 @@
-// A node's trail in its storage. The text begins with the term of the trail's last entry.
+// A node's trail in its storage: the hashes of its replies, or its vote. The text begins with the term of the last entry in it.
 import * as O from "fp-ts/lib/Option.js";
+import { type Ballot, NO_RESULT } from "../../../../core/confirm/confirmer.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { HardState } from "../../../../core/outbox.ts";
 import { pointsIn, type ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import type { Found } from "../../storage/storage.ts";
 
 const TERM_AND_POINTS = /^(\d{1,15}) (.*)$/;
+
+/** The fields are the term, the vote's index and hash, and the confirmed index. */
+const VOTE = /^(\d{1,15}) vote (\d{1,15}) (\d{1,16}) (\d{1,15})$/;
+
+type StoredVote = Pick<Ballot, "confirmed" | "vote">;
+
+export function encodeVote({ confirmed, vote: { hash, index } }: StoredVote, log: Log): string {
+  return `${log.termAt(Math.max(index, log.snapshot.index))} vote ${index} ${hash} ${confirmed}`;
+}
+
+/** A vote for an entry that the log has lost does not count, because another entry may have taken its place. */
+export function storedVote({ log, trail = "" }: Pick<Found, "log" | "trail">): StoredVote {
+  const [, term, index, hash, confirmed] = VOTE.exec(trail)?.map(Number) ?? [];
+  const isValid = confirmed !== undefined && (index <= log.snapshot.index || log.matches(index, term));
+  return isValid ? { vote: { index, hash }, confirmed } : { vote: NO_RESULT, confirmed: 0 };
+}
 
 export function encodeTrail(trail: ReplyTrail, log: Log): string {
   return `${log.termAt(Math.max(trail.end, log.snapshot.index))} ${trail.text}`;
@@ -22,7 +39,7 @@ export function storedPoints({ trail = "" }: Pick<Found, "trail">): string {
  */
 export function hardStateAfterTrail({ hardState, log, trail = "" }: Found): O.Option<HardState> {
   const [, term, points = ""] = TERM_AND_POINTS.exec(trail) ?? [];
-  const index = pointsIn(points).at(-1)?.index ?? 0;
+  const index = pointsIn(points).at(-1)?.index ?? storedVote({ log, trail }).vote.index;
   if (O.isNone(hardState) || index <= hardState.value.commit || !log.matches(index, Number(term))) return hardState;
   return O.some({ ...hardState.value, commit: index });
 }

@@ -2,11 +2,13 @@
 // proposal. If an entry of a later term is applied at or before that index, the proposal was overwritten and is safe to
 // retry.
 //
-// While the guard compares this node's state with its peers' (`reply_check.ts`), the outcomes are held back.
+// While the guard compares this node's state with its peers' (`reply_check.ts`), the outcomes are held back. So are those that
+// a majority has yet to confirm (`result_gate.ts`).
 import { type Entry, type EntryId, ORIGIN } from "../../../../core/entry.ts";
 import type { ProposeError } from "../contract/raft_node.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { HeldReplies } from "../replica/reply_check.ts";
+import type { ResultGate } from "../replica/result_gate.ts";
 import type { PendingProposal } from "./write_queue.ts";
 
 interface AppendedProposal<Reply> {
@@ -32,12 +34,16 @@ export class AppendedProposals<Reply> implements HeldReplies {
   /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
   readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
 
-  /** The applied proposals whose outcomes the guard holds back, or null if it holds none. */
-  #held: HeldOutcome<Reply>[] | null = null;
+  readonly #gate: Pick<ResultGate, "limit">;
+  /** The applied proposals whose outcomes must not leave the node yet. */
+  #held: HeldOutcome<Reply>[] = [];
+  /** Whether the guard holds all outcomes back. */
+  #isHolding = false;
 
   /** `replaced` receives overwritten proposals, in order. */
-  constructor(replaced: (pending: readonly PendingProposal<Reply>[]) => void) {
+  constructor(replaced: (pending: readonly PendingProposal<Reply>[]) => void, gate: Pick<ResultGate, "limit">) {
     this.#replaced = replaced;
+    this.#gate = gate;
   }
 
   get isEmpty(): boolean {
@@ -88,20 +94,33 @@ export class AppendedProposals<Reply> implements HeldReplies {
   }
 
   hold(): void {
-    this.#held ??= [];
+    this.#isHolding = true;
   }
 
   release(failure: string | null): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-    for (const { index, outcome, pending: { waiter } } of held) {
-      if (failure === null) waiter.resolve(outcome);
-      else waiter.reject({ type: "Unknown", message: failure, index });
-    }
+    this.#isHolding = false;
+    if (failure === null) this.releaseConfirmed();
+    else this.#failHeld(failure);
+  }
+
+  releaseConfirmed(): void {
+    if (this.#held.length === 0 || this.#isHolding) return;
+    for (const { index, outcome, pending } of this.#held.splice(0)) this.#resolve(pending, index, outcome);
+  }
+
+  failUnconfirmed(failure: string): void {
+    this.#recent.clear(); // They may come from a wrong state, and must not pass once another one is confirmed.
+    this.#failHeld(failure);
+  }
+
+  #failHeld(message: string): void {
+    for (const { index, pending } of this.#held.splice(0)) pending.waiter.reject({ type: "Unknown", message, index });
   }
 
   #resolve(pending: PendingProposal<Reply>, index: number, outcome: EntryOutcome<Reply>): void {
-    if (this.#held === null) pending.waiter.resolve(outcome);
+    // A change of the members does not depend on the rows, and may be what lets a majority confirm them.
+    const isConfirmed = index <= this.#gate.limit || outcome.type === "Reconfigured";
+    if (isConfirmed && !this.#isHolding) pending.waiter.resolve(outcome);
     else this.#held.push({ pending, index, outcome });
   }
 
@@ -130,8 +149,8 @@ export class AppendedProposals<Reply> implements HeldReplies {
 
   /** Times out overdue proposals and drops abandoned ones. */
   expire(now: number): void {
-    for (const { index, pending } of this.#held ?? []) timeOutIfDue(pending, index, now);
-    this.#held &&= this.#held.filter(({ pending }) => pending.waiter.waits);
+    for (const { index, pending } of this.#held) timeOutIfDue(pending, index, now);
+    this.#held = this.#held.filter(({ pending }) => pending.waiter.waits);
     for (const [index, proposals] of this.#byIndex) {
       for (const { pending } of proposals) timeOutIfDue(pending, index, now);
       if (!proposals.some(({ pending }) => pending.waiter.waits)) this.#byIndex.delete(index);

@@ -5,7 +5,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { ProposeError } from "../contract/raft_node.ts";
-import type { Waiting } from "./waiter.ts";
+import type { Waiting } from "../state/waiter.ts";
 import type { CommandMerging } from "../../../machine/state_machine.ts";
 
 const MAX_COMMANDS = 256;

@@ -10,7 +10,7 @@ import { deadlineOf, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { ReadError, RequestOptions } from "../contract/raft_node.ts";
 import type { Requests } from "./requests.ts";
-import { type Answer, Waiter, type Waiting } from "./waiter.ts";
+import { type Answer, Waiter, type Waiting } from "../state/waiter.ts";
 import type { ExpiryBarrier } from "./expiry_barrier.ts";
 import type { ReadIndexResult, ReadRounds } from "./read_rounds.ts";
 

@@ -10,6 +10,7 @@ import type { SnapshotFile } from "../../storage/storage.ts";
 import type { ChangeHistory } from "./change_history.ts";
 import type { WatchEvent, WatchOptions } from "../contract/raft_node.ts";
 import type { Reads } from "./reads.ts";
+import type { ResultGate } from "../replica/result_gate.ts";
 import type { MachineSnapshots } from "../replica/snapshots.ts";
 import { readRecords } from "../state/snapshot_contents.ts";
 import { StallMonitor, type StallMonitorParts } from "./stall_monitor.ts";
@@ -17,6 +18,7 @@ import { StallMonitor, type StallMonitorParts } from "./stall_monitor.ts";
 export interface WatchParts<Command, Reply, Query, Answer> extends StallMonitorParts {
   readonly history: ChangeHistory<Command, Reply>;
   readonly applier?: { readonly isWithheld: boolean };
+  readonly gate?: Pick<ResultGate, "follow" | "limit">;
   readonly snapshots: Pick<MachineSnapshots<Command, Reply, Query, Answer>, "fileWith">;
   /** Provides the read barrier that distinguishes a lagging node from an unknown index. */
   readonly reads: Pick<Reads, "ready">;
@@ -68,12 +70,13 @@ class Watcher<Command, Reply, Query, Answer> {
   }
 
   async *eventsAfter(after: number, epoch?: number): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
-    const { applier, clock, history } = this.#parts;
+    const { applier, clock, gate, history } = this.#parts;
     while (applier?.isWithheld && !this.#signal.aborted) await history.nextApplied();
     let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
     const slice = new TimeSlice(clock);
     while (!this.#signal.aborted) {
-      if (position >= history.last || history.last < history.first || applier?.isWithheld) {
+      const last = Math.min(history.last, gate?.limit ?? Infinity);
+      if (position >= last || history.last < history.first || applier?.isWithheld) {
         await history.nextApplied();
         slice.restart();
       } else if (position < history.first) {
@@ -105,12 +108,17 @@ class Watcher<Command, Reply, Query, Answer> {
     return isUnknown();
   }
 
-  /** Yields a snapshot or a `Missed` event in place of compacted entries. */
+  /** Yields a snapshot or a `Missed` event in place of compacted entries. It yields nothing if the snapshot is not confirmed. */
   async *#gapEvents(): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
-    const { history, snapshots } = this.#parts;
+    const { clock, gate, history, snapshots } = this.#parts;
+    const confirmed = gate?.follow();
     const file = this.#wantsSnapshot ? await snapshots.fileWith(history.first) : O.none;
-    if (O.isNone(file)) yield { type: "Missed", index: history.last };
-    else yield* snapshotEvent(file.value);
+    if (O.isNone(file)) return yield { type: "Missed", index: history.last };
+    if (confirmed === undefined || E.isRight(await confirmed({ signal: this.#signal }))) {
+      return yield* snapshotEvent(file.value);
+    }
+    file.value.close();
+    await wait(RETRY_MS, clock, this.#signal);
   }
 }
 

@@ -18,7 +18,7 @@ import { diskUseIn } from "../contract/disk_reserve.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
 import type { Requests } from "./requests.ts";
-import { type Answer, Waiter } from "./waiter.ts";
+import { type Answer, Waiter } from "../state/waiter.ts";
 import type { Codec, StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { type NextFieldsParts, whyForNextRelease } from "./next_fields.ts";

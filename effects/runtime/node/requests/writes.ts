@@ -27,6 +27,7 @@ import { decideWaits } from "../../../../core/writes/waiting.ts";
 import { entryTagger } from "../../session/envelope.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { HeldReplies } from "../replica/reply_check.ts";
+import type { ResultGate } from "../replica/result_gate.ts";
 import { type AppendResult, leaderOf } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
@@ -42,6 +43,7 @@ import { LeaderBatches, type LeaderBatchesParts } from "./leader_batches.ts";
 interface WritesParts<Command, Reply> extends LeaderBatchesParts<Command, Reply> {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
+  readonly gate: Pick<ResultGate, "limit">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
@@ -73,7 +75,7 @@ export class Writes<Command, Reply> {
     this.#appended = new AppendedProposals((replaced) => {
       this.#refused(replaced, "Replaced");
       this.requeueRetries();
-    });
+    }, parts.gate);
   }
 
   get heldReplies(): HeldReplies {

@@ -41,6 +41,8 @@ export const FEATURE_VERSIONS = {
   sqlRules: 11,
   /** The digest of a machine in SQLite covers only stored values, so that it works for every schema. */
   storedDigests: 11,
+  /** The running hash of the rows that a machine in SQLite changes, and the ballots with which peers confirm it. */
+  confirmedResults: 11,
   /** A later base of the fences replaces the recorded one. */
   risingFenceBase: 11,
   /** The request `Question`. A peer that supports this version gets it in any cluster. */

@@ -1,5 +1,5 @@
-// The runtime's part of the replicated state: the configuration, the cluster record, log time and client sessions. It
-// is stored atomically with the state machine's writes and included in every snapshot.
+// The runtime's part of the replicated state: the configuration, the cluster record, log time, client sessions and the
+// hash of the results. It is stored atomically with the state machine's writes and included in every snapshot.
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { LogTime } from "../../session/log_time.ts";
@@ -12,6 +12,7 @@ import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { type ClusterRecord, EMPTY_RECORD, type RecordUpdate, updateRecord } from "./cluster_record.ts";
 import { readUpdate, writeUpdate } from "./record_codec.ts";
+import { Results } from "./results.ts";
 
 /** The system state as of the last applied entry. */
 export class SystemState {
@@ -21,6 +22,7 @@ export class SystemState {
   changedMembership = false;
   readonly time = new LogTime();
   readonly sessions: Sessions;
+  readonly results = new Results();
   #membersChanged = false;
 
   constructor(limits?: Partial<SessionLimits>) {
@@ -44,7 +46,7 @@ export class SystemState {
 
   /** Returns the records that changed since the last call. */
   changes(): readonly SystemRecord[] {
-    const changes = [...this.time.changes(), ...this.sessions.changes()];
+    const changes = [...this.time.changes(), ...this.sessions.changes(), ...this.results.changes()];
     if (!this.#membersChanged) return changes;
     this.#membersChanged = false;
     return [...changes, this.#members()];
@@ -55,6 +57,7 @@ export class SystemState {
     this.#membersChanged = false;
     this.time.forgetChanges();
     this.sessions.forgetChanges();
+    this.results.forgetChanges();
   }
 
   records(): readonly SystemRecord[] {
@@ -63,13 +66,14 @@ export class SystemState {
 
   /** A point-in-time copy of all records. Session records can be numerous, so they are encoded lazily. */
   copy(): Iterable<SystemRecord> {
-    return inOrder([this.#members(), ...this.time.records()], this.sessions.copy());
+    return inOrder([this.#members(), ...this.time.records(), ...this.results.records()], this.sessions.copy());
   }
 
   /** Replaces the whole state. */
   restore(records: readonly SystemRecord[]): void {
     this.time.restore(records);
     this.sessions.restore(records);
+    this.results.restore(records);
     this.cluster = EMPTY_RECORD;
     const members = records.find(({ key }) => key === "members");
     if (members === undefined || members.value === null) return;

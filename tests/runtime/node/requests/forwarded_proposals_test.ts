@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { ForwardedProposals } from "../../../../effects/runtime/node/requests/forwarded_proposals.ts";
 import { type Bytes, EMPTY_PROPOSAL, type Entry, entryAt, NO_BYTES, proposal } from "../../../../core/entry.ts";
 import { writeStamp } from "../../../../effects/runtime/session/stamp.ts";
-import { Waiter } from "../../../../effects/runtime/node/requests/waiter.ts";
+import { Waiter } from "../../../../effects/runtime/node/state/waiter.ts";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { entryTagger } from "../../../../effects/runtime/session/envelope.ts";

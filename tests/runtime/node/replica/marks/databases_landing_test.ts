@@ -1,5 +1,5 @@
-// The guard of a machine that keeps its own state, and whose digest is slow.
-import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
+// A machine that keeps its own state and hashes its changes, and whose digest is slow.
+import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { ABILITIES } from "../../../../../effects/base/abilities.ts";
@@ -38,7 +38,7 @@ class Bank extends Service {
       attach() {},
       tick() {},
       copy: (value) => value,
-      effectOf: (position) => effects[position],
+      rows: { hashOf: (position) => effects[position], abandon() {} },
       marking: null,
       versions: null,
     };
@@ -96,56 +96,27 @@ async function bank(): Promise<Bank> {
   return started;
 }
 
-Deno.test("a node with other writes holds its replies until the slowest digest has decided", async () => {
+Deno.test("a node with other writes gives no wrong reply, and halts a deploy long before a digest could decide", async () => {
   await using service = await bank();
   await service.deploy(1, 1, " reworded");
-  assertLessOrEqual((await service.charge(39, 1, 3)).wrong, 1);
+  assertEquals(await service.charge(5, 1, 3), { replies: 0, wrong: 0 });
+  assertEquals(IDS.map((id) => service.node(id).status().integrity?.haltsDeploy), [true, undefined, undefined]);
   assertEquals(await service.charge(3, 3, 2), { replies: 3, wrong: 0 });
 });
 
-Deno.test("a node with other writes says so and passes no barrier, so that a rolling deploy halts", async () => {
+Deno.test("a rollback of a faulty release does not end a node's repair", async () => {
   await using service = await bank();
   await service.deploy(1, 1);
-  await service.charge(2, 1, 3);
-  const passes = async (id: number) => E.isRight(await service.wait(service.node(id).barrier({ timeoutMs: 800 })));
-  assertEquals([await passes(1), await passes(2), await passes(3)], [false, true, true]);
-  assertEquals(IDS.map((id) => service.node(id).status().integrity?.problem), ["replicasDiffer", undefined, undefined]);
+  void service.node(3).propose(1);
+  assert(await service.clock.runUntil(() => service.node(1).status().integrity !== undefined, 1_000), "it is outvoted");
+  await service.deploy(1);
+  assertEquals((await service.charge(5, 1, 3)).wrong, 0);
+  assertEquals([await service.charge(3, 1, 3), service.alarmed], [{ replies: 3, wrong: 0 }, []]);
 });
 
-Deno.test("a node with other writes keeps its doubt when its peers restart", async () => {
-  await using service = await bank();
-  await service.deploy(1, 1);
-  await service.charge(2, 1, 3);
-  for (const id of [2, 3]) await service.deploy(id);
-  // Only a leader and its followers exchange notes, by which a node learns of a restart.
-  for (const id of [2, 3]) {
-    await service.wait(service.node(id).transferLeadership(id));
-    await service.clock.advance(500);
-  }
-  await service.clock.advance(3_000);
-  assertEquals(E.isRight(await service.wait(service.node(1).read(null, { timeoutMs: 900 }))), false);
-  assertEquals((await service.charge(10, 1, 3)).replies, 0);
-  const isRepairing = () => service.node(1).status().integrity?.problem === "stateCorrupt";
-  assert(await service.clock.runUntil(isRepairing, 120_000), "node 1 is outvoted");
-  assertEquals(await service.charge(3, 3, 2), { replies: 3, wrong: 0 });
-});
-
-Deno.test("a rollback of a faulty release does not end a node's doubt, or its repair", async () => {
-  for (const isOutvoted of [false, true]) {
-    await using service = await bank();
-    await service.deploy(1, 1);
-    await service.charge(2, 1, 3);
-    const isRepairing = () => service.node(1).status().integrity?.problem === "stateCorrupt";
-    if (isOutvoted) assert(await service.clock.runUntil(isRepairing, 60_000), "node 1 is outvoted");
-    await service.deploy(1);
-    assertEquals((await service.charge(60, 1, 3)).wrong, 0);
-    assertEquals(await service.charge(3, 1, 3), { replies: 3, wrong: 0 });
-  }
-});
-
-Deno.test("a reworded reply is held back only for an election timeout", async () => {
+Deno.test("a reworded reply is never held back", async () => {
   await using service = await bank();
   await service.deploy(1, 0, " reworded");
-  const { replies, wrong } = await service.charge(50, 1, 3);
-  assertEquals([replies >= 48, wrong, service.errors], [true, 0, []]);
+  await service.wait(service.node(1).barrier());
+  assertEquals([await service.charge(50, 1, 3), service.errors], [{ replies: 50, wrong: 0 }, []]);
 });
