@@ -275,6 +275,7 @@ export class Connection {
     const checked = (): A => refuseAsync(work(), "A transaction's function");
     if (this.#access !== "write") return checked();
     const rows = { ...this.rows };
+    const changed = this.changed.save();
     this.#control(...this.#hasSavepoint ? [] : ["SAVEPOINT command"], "SAVEPOINT nested");
     this.#hasSavepoint = true;
     try {
@@ -282,6 +283,7 @@ export class Connection {
     } catch (error) {
       this.#control("ROLLBACK TO nested");
       Object.assign(this.rows, rows);
+      this.changed.restore(changed);
       throw error;
     } finally {
       this.#control("RELEASE nested");

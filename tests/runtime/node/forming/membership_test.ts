@@ -26,6 +26,7 @@ async function proposesSwap(overtaking: Partial<ConfigurationIds>): Promise<bool
     offers: { isStranded: () => false },
     engine: { node },
     queue: { add },
+    results: null,
     requests: { rejected: (reason: string) => ({ type: "Rejected", reason }) },
     settings: { requestTimeoutMs: 5_000, tickMs: 100 },
     signal: new AbortController().signal,

@@ -56,7 +56,7 @@ export const MACHINES: readonly Mutant[] = [
     name: "node-holds-no-replies",
     description: "A node acknowledges replies that a voter has contradicted.",
     file: "effects/runtime/node/requests/appended_proposals.ts",
-    find: "this.#held ??= [];",
+    find: "this.#isHolding = true;",
     replace: "",
     ...caughtInMarks("a leader or a follower with a changed rule", "replies"),
   },
