@@ -167,6 +167,7 @@ export type { RequestLimits } from "./runtime/http/limits.ts";
 // Backups.
 export { type Backup, openBackup } from "./runtime/backup/backup_file.ts";
 export { restoreBackup, type RestoreOptions } from "./runtime/backup/restore.ts";
+export type { ArchiveOptions, ArchiveStatus } from "./runtime/node/contract/archive.ts";
 export { systemDisk } from "./base/disk/system_disk.ts";
 
 // Tests.

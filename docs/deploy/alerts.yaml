@@ -79,6 +79,17 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} rejects growing writes: a volume is almost full" }
+      # Only a node with the option `archive` has these metrics. A base of several gigabytes takes minutes.
+      - alert: RaftfoldArchiveFailed
+        expr: raftfold_archive_failed == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} cannot write its archive; raftfold doctor says why" }
+      - alert: RaftfoldArchiveBehind
+        expr: raftfold_archive_lag_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "the archive of {{ $labels.instance }} lacks the last minutes" }
       # Needs kube-state-metrics. The second term covers a job that has never succeeded.
       - alert: RaftfoldBackupMissing
         expr: >-

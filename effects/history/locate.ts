@@ -11,7 +11,7 @@ import { sequenceOf } from "../runtime/storage/log/segment.ts";
 import { snapshotName } from "../runtime/storage/snapshots/snapshot_format.ts";
 import { FORMAT_HEADER } from "../wire/version.ts";
 import { listInWords } from "../base/words.ts";
-import { openReadOnly } from "./read_only.ts";
+import { openReadOnly } from "../base/disk/read_only_file.ts";
 
 export interface Location {
   readonly type: "directory" | "backup";

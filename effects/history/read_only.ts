@@ -1,23 +1,8 @@
-// Files that need only the permission to read. `systemDisk` opens every file for writing.
-import fs from "node:fs";
+// A read-only directory in memory.
 import type { Bytes } from "../../core/entry.ts";
 import type { Disk, DiskFile } from "../base/disk/disk.ts";
+import { NO_WRITES, refuseWrite } from "../base/disk/read_only_file.ts";
 import { Folder } from "../runtime/storage/folder.ts";
-
-/** Opens the file at `path`. On Unix, it stays readable if a running node deletes it. */
-export function openReadOnly(path: string): DiskFile {
-  const descriptor = fs.openSync(path, "r");
-  const read = (into: Bytes, at: number): number => {
-    let total = 0;
-    while (total < into.length) {
-      const count = fs.readSync(descriptor, into, total, into.length - total, at + total);
-      if (count === 0) break;
-      total += count;
-    }
-    return total;
-  };
-  return { ...NO_WRITES, read, size: () => fs.fstatSync(descriptor).size, close: () => fs.closeSync(descriptor) };
-}
 
 /** A directory with the contents in `files`, by name. `path` is shown in messages. */
 export function folderOf(files: ReadonlyMap<string, Bytes>, path: string): Folder {
@@ -40,14 +25,4 @@ function fileOf(bytes: Bytes): DiskFile {
     return part.length;
   };
   return { ...NO_WRITES, read, size: () => bytes.length, close() {} };
-}
-
-const NO_WRITES: Pick<DiskFile, "write" | "sync" | "truncate"> = {
-  write: refuseWrite,
-  sync: refuseWrite,
-  truncate: refuseWrite,
-};
-
-function refuseWrite(): never {
-  throw new Error("A history is read-only.");
 }

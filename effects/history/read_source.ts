@@ -20,7 +20,7 @@ import { sequenceOf } from "../runtime/storage/log/segment.ts";
 import { readChunks, readEnds, snapshotName } from "../runtime/storage/snapshots/snapshot_format.ts";
 import { StorageFailure } from "../runtime/storage/storage.ts";
 import { locate, unreadable } from "./locate.ts";
-import { openReadOnly } from "./read_only.ts";
+import { openReadOnly } from "../base/disk/read_only_file.ts";
 import { readStoredLog, type StoredLog } from "./stored_log.ts";
 import { refuseOtherMachines } from "./built_in_machines.ts";
 

@@ -137,7 +137,8 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const options = checkedOptions(complete);
   adoptMachine(complete.stateMachine);
   warnOfWildcards(complete);
-  const running = await openAndRun(complete, options, internal);
+  const { Archiver } = settings.archive === undefined ? {} : await import("./archive/archiver.ts");
+  const running = await openAndRun(complete, options, internal, Archiver);
   if (settings.stateMachine.durability === undefined && !internal.hasFixedState) {
     const isBusy = (): boolean => running.components.releases?.isMigrating ?? false;
     watchHeap({ ...running.context, disk: running.components.disk, isBusy });
@@ -200,6 +201,7 @@ async function openAndRun<Command, Reply, Query, Answer>(
   settings: CompleteSettings<Command, Reply, Query, Answer>,
   options: Options,
   internal: InternalSettings,
+  Archiver: RecoveredNode<Command, Reply, Query, Answer>["Archiver"],
 ): Promise<RunningNode<Command, Reply, Query, Answer>> {
   const { stateMachine } = settings;
   let storage: OpenStorage | undefined;
@@ -207,7 +209,7 @@ async function openAndRun<Command, Reply, Query, Answer>(
     storage = await openStorage(settings.storage, stateMachine.durability);
     const [recovered, outbox] = await recover(storage, settings, options, internal);
     // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
-    return await run(recovered, outbox);
+    return await run({ ...recovered, Archiver }, outbox);
   } catch (error) {
     await Promise.all([storage?.close().catch(() => {}), managedOf(stateMachine)?.close?.()]);
     if (!(error instanceof StorageFailure)) throw error;

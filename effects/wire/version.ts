@@ -10,7 +10,7 @@ import type { Bytes } from "../../core/entry.ts";
 import { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-export type FormatName = "segment" | "snapshot" | "recording" | "handshake";
+export type FormatName = "segment" | "snapshot" | "archive" | "recording" | "handshake";
 
 /** The version of a file format or of the handshake. */
 export interface Version {
@@ -40,6 +40,7 @@ export interface Format {
 export const FORMATS: { readonly [K in FormatName]: Format } = {
   segment: { magic: "RFsg", newest: { major: 1, minor: 0 }, oldest: { major: 1, minor: 0 } },
   snapshot: { magic: "RFsn", newest: { major: 1, minor: 0 }, oldest: { major: 1, minor: 0 } },
+  archive: { magic: "RFar", newest: { major: 1, minor: 0 }, oldest: { major: 1, minor: 0 } },
   // 1.1 adds the checksummed minor version and how the previous file ended. 1.2 adds step times and the stop reason.
   // 1.3 adds the messages, options and state of the optional election rules. 1.4 adds two more of these rules.
   // 1.5 adds the flags of messages, and the state of early elections. 1.6 adds the reasons for moves of leadership.

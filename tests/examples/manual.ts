@@ -29,11 +29,16 @@ const NUMBERED_PAGE = /^# \d+\. /;
 /** Its files import each other, and `tests/machine/sqlite/` runs them. */
 export const SQLITE_GUIDE = "docs/guides/sqlite.md";
 
+/** It continues the SQLite guide, and `tests/archive/` runs it. */
+export const ARCHIVE_GUIDE = "docs/guides/archive.md";
+
 const RECIPES = "docs/examples/recipes/";
 
 /** Every `ts` block that is a whole program, and the recipes. */
 export function readExamples(): { place: string; code: string; kind: Kind }[] {
-  const blocks = readPages().filter(({ path, text }) => !NUMBERED_PAGE.test(text) && path !== SQLITE_GUIDE).flatMap((
+  const blocks = readPages().filter(({ path, text }) =>
+    !NUMBERED_PAGE.test(text) && ![ARCHIVE_GUIDE, SQLITE_GUIDE].includes(path)
+  ).flatMap((
     { path, text },
   ) =>
     Array.from(text.matchAll(/^```ts\n(.*?)^```$/gms), ({ 1: code, index }) => ({

@@ -8,7 +8,7 @@ import { testsThatNeed } from "../support/permissions.ts";
 import { runDeno } from "../support/process.ts";
 import { landingTest } from "../support/tiers.ts";
 import { commandsIn, readLessons, type ShownCommand } from "./lessons.ts";
-import { readExamples, readPages, ROOT, SQLITE_GUIDE } from "./manual.ts";
+import { ARCHIVE_GUIDE, readExamples, readPages, ROOT, SQLITE_GUIDE } from "./manual.ts";
 import { showsOutput } from "./terminal.ts";
 
 const test = testsThatNeed("read");
@@ -75,7 +75,12 @@ landingTest("the other programs print what their comments show", async () => {
 landingTest("the commands of the reference pages print what they show", async () => {
   const cwd = tempDirectory();
   for (const name of ["docs", "tests"]) symlinkSync(new URL(name, ROOT), `${cwd}/${name}`, "junction");
-  const checkedElsewhere = ["README.md", SQLITE_GUIDE, ...readLessons().map(({ name }) => `docs/guides/${name}`)];
+  const checkedElsewhere = [
+    "README.md",
+    ARCHIVE_GUIDE,
+    SQLITE_GUIDE,
+    ...readLessons().map(({ name }) => `docs/guides/${name}`),
+  ];
   const commands = readManual().filter(({ path }) => !checkedElsewhere.includes(path))
     .flatMap(({ text }) => commandsIn(text.replaceAll("\r", "")));
   assertGreater(commands.length, 0);

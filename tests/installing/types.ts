@@ -1,5 +1,6 @@
 // Type-checked against the installed package: no export may have the type `any`.
 import * as raftfold from "@raftfold/raftfold";
+import * as archive from "@raftfold/raftfold/archive";
 import * as client from "@raftfold/raftfold/client";
 import * as core from "@raftfold/raftfold/core";
 import * as replay from "@raftfold/raftfold/debugger";
@@ -19,6 +20,7 @@ import * as sqlite from "@raftfold/raftfold/sqlite";
 type Untyped<Module> = { [Name in keyof Module]: 0 extends 1 & Module[Name] ? Name : never }[keyof Module];
 
 const modules = {
+  archive,
   client,
   core,
   effects,
@@ -39,5 +41,5 @@ const modules = {
 /** The compiler reports each untyped export as a missing property. */
 export const untyped: { [Name in keyof typeof modules]: Record<Untyped<(typeof modules)[Name]>, never> } = {
   ...{ client: {}, core: {}, effects: {}, explore: {}, fold: {}, host: {}, hostFile: {}, invariants: {} },
-  ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {}, sqlite: {} },
+  ...{ archive: {}, kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {}, sqlite: {} },
 };

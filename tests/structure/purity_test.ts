@@ -31,6 +31,7 @@ const PURE = {
   "effects/mod.ts": `export type A = 1;`,
   "effects/base/clock.ts": `export type { Vote } from "../../core/vote.ts";`,
   "effects/embedded/mod.ts": "export {};",
+  "effects/archive/mod.ts": "export {};",
   "effects/history/mod.ts": "export {};",
   "effects/recorder/mod.ts": "export {};",
   "effects/logs/mod.ts": "export {};",

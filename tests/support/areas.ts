@@ -11,6 +11,7 @@ export type Area = typeof AREAS[number];
 const SHARED_AREAS: Readonly<Record<string, Area>> = {
   embedded: "runtime",
   history: "runtime",
+  archive: "runtime",
   recorder: "replay",
   describe: "replay",
   recording: "replay",

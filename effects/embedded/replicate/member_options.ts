@@ -23,7 +23,10 @@ import { TLS_FILES } from "../../runtime/transport/tls/credentials.ts";
  */
 export interface MemberOptions extends
   Partial<
-    Omit<NodeSettings<never, never, never, never>, "id" | "cluster" | "stateMachine" | "strictReplay" | "release">
+    Omit<
+      NodeSettings<never, never, never, never>,
+      "id" | "cluster" | "stateMachine" | "strictReplay" | "release" | "archive"
+    >
   >,
   Pick<TcpTransportOptions, "tls" | "insecure"> {
   /**

@@ -58,7 +58,7 @@ export function openBackup(disk: Disk, path: string, clock: Clock): Either<Probl
 }
 
 /** Like `openBackup`, but throws `BadInput`. Errors call the file `name`. */
-export function openBackupFile(disk: Disk, path: string, clock: Clock, name: string = path): Backup {
+export function openBackupFile(disk: Pick<Disk, "open">, path: string, clock: Clock, name: string = path): Backup {
   let file: DiskFile | undefined;
   try {
     file = disk.open(path);

@@ -173,6 +173,7 @@ export type Consequence =
 /** The codes of alerts. Reports carry them as plain strings, so that later releases can add more. */
 export type AlertCode =
   | "OtherCluster"
+  | "ArchiveFailed"
   | "CertificateExpiry"
   | "DatabaseInUse"
   | "DeadVoter"

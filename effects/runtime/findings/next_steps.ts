@@ -56,6 +56,7 @@ const RULES: readonly ((trouble: Trouble) => Steps)[] = [
   runCompatibleRelease,
   fixMigration,
   raiseHeapLimit,
+  repairArchive,
   closeOutsideConnections,
   makeRoomToApply,
   freeSpace,
@@ -167,6 +168,14 @@ function raiseHeapLimit({ findings }: Trouble): Steps {
   return stepFor(
     nodesWithAlert(findings, "HeapFull"),
     (nodes) => `Restart ${nodes} with a larger heap, with --max-old-space-size, one node at a time. Or delete data.`,
+  );
+}
+
+function repairArchive({ findings }: Trouble): Steps {
+  return stepFor(
+    nodesWithAlert(findings, "ArchiveFailed"),
+    (nodes) =>
+      `Mount or repair the volume of the archive on ${nodes}, or free space on it. Archiving resumes by itself.`,
   );
 }
 

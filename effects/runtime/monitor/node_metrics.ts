@@ -29,6 +29,7 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
     ...positionGauges(status),
     ...memberGauges(status),
     ...diskGauges(status),
+    ...archiveGauges(status),
     ...jobGauges(status),
     ...machineGauges(status),
     gauge(
@@ -123,6 +124,19 @@ function alarmGauges(observed: readonly Observation[]): readonly Metric[] {
       "1 if a certificate expires soon or has expired.",
       alarm("CertificateExpiry"),
     ),
+  ];
+}
+
+function archiveGauges({ archive }: Status): readonly Metric[] {
+  if (archive === undefined) return [];
+  return [
+    gauge("raftfold_archive_index", "The last index to which the archive can be replayed.", [{ value: archive.index }]),
+    gauge("raftfold_archive_lag_seconds", "How long an applied entry has been missing from the archive.", [
+      { value: archive.lagMs / 1_000 },
+    ]),
+    gauge("raftfold_archive_failed", "1 while the node cannot write its archive.", [
+      { value: Number(archive.problem !== undefined) },
+    ]),
   ];
 }
 

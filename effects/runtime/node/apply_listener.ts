@@ -41,6 +41,7 @@ export class ApplyListener<Command, Reply, Query, Answer> implements ApplyObserv
     history.appliedUpTo(index);
     compaction.appliedMore(bytes);
     integrity.replies?.appliedUpTo(index);
+    this.#node.components.archive?.appliedUpTo(index);
   }
 
   paused(): void {
@@ -57,6 +58,7 @@ export class ApplyListener<Command, Reply, Query, Answer> implements ApplyObserv
   switched(index: number, change: MachineSwitch): void {
     this.#node.components.releases?.switched(index, change);
     this.#node.components.marks?.switched();
+    this.#node.components.archive?.switched(index);
   }
 
   reconfigured(configuration: ConfigurationIds, index: number): void {
@@ -80,6 +82,7 @@ export class ApplyListener<Command, Reply, Query, Answer> implements ApplyObserv
     parts.changeRequests.restored();
     parts.history.restored({ index: snapshot.index, time: parts.applier.time });
     parts.compaction.restored();
+    parts.archive?.restored(snapshot.index);
     parts.snapshots.restored(snapshot);
     parts.network.updateAddresses();
     parts.cluster.recordChanged();

@@ -6,6 +6,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { FormingStep } from "../../../core/forming/action.ts";
 import type { Node } from "../../../core/node.ts";
 import { TimeSlice } from "../../base/clock/clock.ts";
+import type { Archiver } from "../archive/archiver.ts";
 import { Journal } from "../diagnosis/journal.ts";
 import { logObservation } from "../diagnosis/log_observation.ts";
 import { isStateOutdated } from "../storage/outdated_state.ts";
@@ -84,6 +85,8 @@ export interface RecoveredNode<Command, Reply, Query, Answer> {
   readonly commands: CommandReader;
   /** The highest cluster version to which this node raises its cluster. */
   readonly maxVersion: number;
+  /** Loaded only for the option `archive`. */
+  readonly Archiver?: typeof Archiver;
 }
 
 export class NodeComponents<Command, Reply, Query, Answer> {
@@ -108,6 +111,8 @@ export class NodeComponents<Command, Reply, Query, Answer> {
   readonly time: ClusterClock;
   readonly stamping: Stamping;
   readonly expiry: ExpiryBarrier;
+  /** Undefined without the option `archive`. */
+  readonly archive: Archiver<Command, Reply, Query, Answer> | undefined;
   /** Undefined unless the machine has versions. */
   readonly releases: Releases | undefined;
   readonly clients: ClientDirectory;
@@ -248,6 +253,12 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     this.stamping = stamping;
     const expiry = new ExpiryBarrier({ ...context, applier, machine, rpc, stamping, time });
     this.expiry = expiry;
+
+    this.archive = recovered.Archiver && settings.archive &&
+      new recovered.Archiver(
+        { ...context, applier, cluster, disk, gate, machine, marks, time, trail },
+        settings.archive,
+      );
 
     const versions = managed?.versions ?? undefined;
     const releases = versions && new Releases({

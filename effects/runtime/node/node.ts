@@ -347,6 +347,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
       parts.releases?.tick();
       parts.marks?.tick();
       parts.integrity.tick();
+      parts.archive?.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
       if (isActive || this.node.configuration.learners.length > 0) {
@@ -406,6 +407,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
     await parts.persistence.idle();
     // No acknowledged write depends on this metadata, so a disk failure here is ignored.
     await this.#saveStop(reason).catch(() => {});
+    if (parts.archive !== undefined) await parts.archive.close(); // after the last mark, and while the machine is open
     if (parts.managed?.close !== undefined) await parts.managed.close();
     await storage.close().catch(() => {});
     await this.settings.recorder?.close(why);

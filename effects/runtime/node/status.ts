@@ -48,6 +48,7 @@ export function statusOf<Command, Reply, Query, Answer>(running: RunningNode<Com
       integrity: parts.integrity.status,
       job: parts.job.status(),
       machine: parts.releases?.status,
+      archive: parts.archive?.status,
     }),
     // These symbol keys are for raftfold's own servers, and are not part of `Status`.
     ...disk.tightest && { [TIGHTEST_DISK]: disk.tightest, [DURABLE_BYTES]: disk.durableBytes },

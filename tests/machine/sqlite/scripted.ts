@@ -11,7 +11,7 @@ import {
 /** The text and then the values. The text `throw` throws an error whose code is the value. */
 export type Statement = readonly [text: string, ...values: SqlParameter[]];
 
-const commandCodec = valueCodec(t.UnknownArray as unknown as t.Type<readonly Statement[], unknown>);
+export const commandCodec = valueCodec(t.UnknownArray as unknown as t.Type<readonly Statement[], unknown>);
 
 export const ACCOUNTS =
   "create table accounts (id integer primary key, cents integer not null check (cents >= 0)) strict";

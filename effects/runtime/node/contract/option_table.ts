@@ -18,6 +18,7 @@ import {
   NON_NEGATIVE_INTEGER,
   optionsOf,
   type OptionType,
+  PATH,
   POSITIVE_INTEGER,
   RANDOM,
   required,
@@ -115,6 +116,10 @@ export const START_NODE_OPTIONS = {
     is: (machine) => typeof machine === "object" && machine !== null,
   }),
   strictReplay: BOOLEAN,
+  archive: optionsOf({
+    directory: required(PATH),
+    keepDays: { name: "a positive number of days", is: (days) => typeof days === "number" && days > 0 },
+  }),
   release: { name: '"automatic" or "manual"', is: (value) => value === "automatic" || value === "manual" },
 } satisfies OptionTable;
 

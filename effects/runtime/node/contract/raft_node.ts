@@ -8,6 +8,7 @@ import type { FaultReason, RejectReason, RoleChangeReason, RoleName } from "../.
 import type { DiskSpace } from "../../../base/disk/disk.ts";
 import type { Journal } from "../../diagnosis/journal.ts";
 import type { Address, Incarnation, SnapshotFile, StorageError } from "../../storage/storage.ts";
+import type { ArchiveStatus } from "./archive.ts";
 import type { JobStatus } from "./job_status.ts";
 
 /** Why a request was rejected without taking effect. */
@@ -279,6 +280,8 @@ export interface Status {
   readonly diskFull?: readonly NodeId[];
   /** Set while the node's data is being repaired, or replicas differ. */
   readonly integrity?: IntegrityStatus;
+  /** How far the node's archive reaches. Absent without the option `archive`. */
+  readonly archive?: ArchiveStatus;
   /** When the node's peer certificate expires, in Unix milliseconds. Absent without TLS. */
   readonly certificateExpiresAt?: number;
   /** The job of `runOnLeader` or `replicate`. Absent unless a member is known to have one. */

@@ -20,6 +20,7 @@ import { containerMemory, memoryShares } from "./memory_budget.ts";
 import type { ClientAddresses, LeaderInfo } from "./raft_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { formatValue } from "../../../../core/arguments/format_value.ts";
+import type { ArchiveOptions } from "./archive.ts";
 import { NODE_DEFAULTS } from "./option_table.ts";
 
 /**
@@ -143,6 +144,8 @@ export interface NodeSettings<Command, Reply, Query, Answer> extends LeaseOption
    * Default: true.
    */
   readonly strictReplay?: boolean;
+  /** Keeps every command in a directory, so that `replayArchive` can rebuild the state at any time. Default: none. */
+  readonly archive?: ArchiveOptions;
   /**
    * When the cluster switches to the next version of its machine. With `"automatic"`, it does so once every member has passed
    * its trial. If any member has `"manual"`, it also waits for `node.release()`, and until then every node can be rolled back.
@@ -169,6 +172,7 @@ export interface LeaseOptions {
 /** The settings that have no default. */
 type WithoutDefault =
   | "address"
+  | "archive"
   | "meters"
   | "monitor"
   | "onLeaderChange"

@@ -164,6 +164,11 @@ export class Marks {
     return wantedIndex(this.#guard, this.#parts.engine.node.configuration.members);
   }
 
+  /** The newest mark for which this node vouches. */
+  get latest(): Mark | undefined {
+    return isVouching(this.#guard) ? this.#guard.marks.at(-1) : undefined;
+  }
+
   get isHashing(): boolean {
     return this.#hashing > 0;
   }
@@ -243,8 +248,8 @@ export class Marks {
     const { metadata } = this.#parts.cluster.local;
     const mark = this.#isAtRest && isVouching(this.#guard) && this.#hasRoom() ? await this.#newMark() : null;
     if (mark === null) return metadata;
-    const [guard] = stepGuard(this.#guard, { type: "Marked", mark });
-    return { ...metadata, marks: encodeGuard(storedOf(guard)) };
+    [this.#guard] = stepGuard(this.#guard, { type: "Marked", mark });
+    return { ...metadata, marks: encodeGuard(storedOf(this.#guard)) };
   }
 
   /** False during a batch or a restore, and after one has failed and may have left half of its changes. */
