@@ -122,6 +122,7 @@ export type {
   AppliedCommand,
   ClientAddresses,
   DiskStatus,
+  Erasure,
   IntegrityStatus,
   LeaderInfo,
   MemberChanges,

@@ -40,6 +40,8 @@ export interface ManagedMachine {
   wantsComparison?(): boolean;
   /** Whether another program has written to the state since the last call. */
   wasEdited?(): boolean;
+  /** Present if the state is a database, which can keep traces of deleted data. */
+  readonly scrubber?: Scrubber;
   /** Null if the state has no marks, except for those of a `digest`. */
   readonly marking: Marking | null;
   /** Null for a machine without a version. */
@@ -77,6 +79,16 @@ export interface HashedRows {
  */
 export interface UnconfirmedRead {
   readonly type: string;
+}
+
+/** @internal */
+export interface Scrubber {
+  /** The last argument of `scrub`, or 0. It is stored in the database, so a copy in a snapshot has it too. */
+  scrubbed(): number;
+  /** Replaces the database by an equal one without any trace of deleted data. Call it between batches, which then wait. */
+  scrub(erasure: number): Promise<void>;
+  /** The paths of the databases that were set aside for the operator. */
+  keptFiles(): readonly string[];
 }
 
 /** @internal */

@@ -16,6 +16,8 @@ const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
     declare const peers: string[], address: string, storage: raft.Storage, transport: raft.Transport;
     declare const stateMachine: raft.StateMachine<string, null, null, null>;
     ${code}`,
+  "docs/guides/expiry.md": (code) =>
+    `${RAFT} import * as E from "fp-ts/lib/Either.js"; declare const node: raft.RaftNode<string, null, null, null>; ${code}`,
   "docs/reference/disk-space.md": machineWith,
   "docs/reference/leadership.md": (code) =>
     `${RAFT} import type { StateMachine } from "@raftfold/raftfold"; import * as E from "fp-ts/lib/Either.js";

@@ -101,6 +101,7 @@ const RUNTIME_LAYERS = [
   "node/forming/",
   "node/admin/",
   "archive/",
+  "node/erasure/",
   "node/",
   "backup/",
   "http/",

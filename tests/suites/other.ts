@@ -81,6 +81,7 @@ import "../machine/former_hash_test.ts";
 import "../machine/json_codec_test.ts";
 import "../machine/note_test.ts";
 import "../machine/sqlite/drizzle_test.ts";
+import "../machine/sqlite/scrub_test.ts";
 import "../machine/sqlite/verify_test.ts";
 import "../machine/state_hash_test.ts";
 import "../machine/values/schema_test.ts";

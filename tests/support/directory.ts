@@ -1,5 +1,5 @@
 // Temporary directories that remove themselves.
-import { rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { afterTest } from "./guard.ts";
 
 const existing = new Set<string>();
@@ -35,4 +35,12 @@ function remove(path: string): void {
   existing.delete(path);
   // A process that was just killed may still create a file.
   rmSync(path, { recursive: true, force: true, maxRetries: 3 });
+}
+
+/** The files below `directory` whose bytes match. No database in it may be open: closing the file would release its locks. */
+export function filesWith(directory: string, pattern: RegExp): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => {
+    const path = `${directory}/${name}`;
+    return statSync(path).isFile() && pattern.test(readFileSync(path, "latin1"));
+  });
 }

@@ -11,6 +11,7 @@ import { type AnyCommand, type CliCommand, command } from "../command.ts";
 import {
   backupOptions,
   doctorOptions,
+  eraseOptions,
   membersOptions,
   readVariable,
   recoverOptions,
@@ -123,6 +124,21 @@ export const releaseCommand: CliCommand<typeof releaseOptions> = command({
   load: async () => (await import("./release.ts")).release,
 });
 
+export const eraseCommand: CliCommand<typeof eraseOptions> = command({
+  name: "erase",
+  summary: "remove deleted data from every member's files",
+  description:
+    "Removes what your commands have deleted from the log, the snapshots, the stored replies and the database of every " +
+    "member of a service, and names the places that still have a copy. It usually takes a minute or more. The exit code " +
+    `is 1 if a member has not finished, for example because it is down.\n\n${ACTION_RULE}`,
+  examples: [
+    "deno run -A effects/cli.ts erase --http 127.0.0.1:9001",
+    "deno run -A effects/cli.ts erase --http db1:9001 --tls-ca ca.pem --token-file token --json",
+  ],
+  parameters: eraseOptions,
+  load: async () => (await import("./erase.ts")).erase,
+});
+
 export const restoreCommand: CliCommand<typeof restoreOptions> = command({
   name: "restore",
   summary: "start a new cluster from a backup",
@@ -196,6 +212,7 @@ export const clusterCommands: readonly AnyCommand[] = [
   doctorCommand,
   membersCommand,
   releaseCommand,
+  eraseCommand,
   backupCommand,
   restoreCommand,
   recoverCommand,

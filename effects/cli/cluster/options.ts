@@ -156,6 +156,10 @@ export const membersOptions = {
 
 export type MembersOptions = ValuesOf<typeof membersOptions>;
 
+export const eraseOptions = actionOptions;
+
+export type EraseOptions = ValuesOf<typeof eraseOptions>;
+
 export const releaseOptions = actionOptions;
 
 export type ReleaseOptions = ValuesOf<typeof releaseOptions>;

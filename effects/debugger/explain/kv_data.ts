@@ -30,6 +30,8 @@ export function describeKvData(data: Bytes): string | null {
       return "open a session, whose ID is the log index";
     case "Close":
       return `close session ${envelope.session}`;
+    case "Erase":
+      return "erase deleted data";
     case "Plain":
       return describeEncoded(envelope.command);
     case "InSession":
@@ -84,6 +86,7 @@ function decodeValidEnvelope(data: Bytes): Envelope | null {
       const { acknowledged, sequence, session } = envelope;
       return session > 0 && sequence > acknowledged ? envelope : null;
     }
+    case "Erase":
     case "Plain":
     case "Keyed":
       return envelope;

@@ -129,6 +129,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
     },
     wantsComparison: () => store.wantsComparison(),
     wasEdited: () => store.wasEdited(),
+    scrubber: store,
     marking: null,
     versions: replica,
   };

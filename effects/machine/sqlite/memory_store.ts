@@ -1,5 +1,6 @@
 // A database in memory. It has no durability, so a node rebuilds it from its snapshot and its log. It uses no file, thread or
 // timer, which lets the simulator run it.
+import { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { finish } from "../../base/steps.ts";
@@ -7,7 +8,8 @@ import type { ManagingNode } from "../managed.ts";
 import { digestOfDatabase } from "./database/digest.ts";
 import { migrate, type Migration } from "./database/migrate.ts";
 import { openWriter } from "./database/open.ts";
-import { readStored } from "./database/own_tables.ts";
+import { readScrubbed, readStored } from "./database/own_tables.ts";
+import { prepareScrub, zeroUnusedBytes } from "./database/scrub.ts";
 import type { Connection } from "./sql/connection.ts";
 import { current } from "./sql/node_sqlite.ts";
 import type { SqlRow } from "./sql/values.ts";
@@ -18,6 +20,7 @@ export class MemoryStore implements Store {
   version = 0;
   readonly isTight = false;
   #node: ManagingNode | null = null;
+  #scrubbed = 0;
 
   attach(node: ManagingNode): void {
     this.#node = node;
@@ -56,10 +59,42 @@ export class MemoryStore implements Store {
   }
 
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
-    const restored = openWriter(":memory:", concatBytes(await Array.fromAsync(chunks)));
+    this.#replace(concatBytes(await Array.fromAsync(chunks)));
+  }
+
+  scrubbed(): number {
+    return this.#scrubbed;
+  }
+
+  scrub(erasure: number): Promise<void> {
+    const copy = new DatabaseSync(":memory:");
+    try {
+      current(copy).deserialize(current(this.connection.database).serialize());
+      const roots = prepareScrub(copy, erasure);
+      const image = current(copy).serialize();
+      zeroUnusedBytes({
+        read: (into, at) => into.set(image.subarray(at, at + into.length)),
+        write: (bytes, at) => image.set(bytes, at),
+      }, roots);
+      const { onWarning } = this.connection;
+      this.#replace(image);
+      this.connection.onWarning = onWarning;
+      return Promise.resolve();
+    } finally {
+      copy.close();
+    }
+  }
+
+  keptFiles(): readonly string[] {
+    return [];
+  }
+
+  #replace(image: Bytes): void {
+    const replacement = openWriter(":memory:", image);
     this.connection.database.close();
-    this.connection = restored;
-    this.version = readStored(restored.database).version;
+    this.connection = replacement;
+    this.version = readStored(replacement.database).version;
+    this.#scrubbed = readScrubbed(replacement.database);
   }
 
   wantsComparison(): boolean {

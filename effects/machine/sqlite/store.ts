@@ -1,7 +1,7 @@
 // The interface to where a machine's database lives: in a file (`file/file_store.ts`), or in memory for tests and
 // simulations (`memory_store.ts`).
 import type { Bytes } from "../../../core/entry.ts";
-import type { ManagingNode } from "../managed.ts";
+import type { ManagingNode, Scrubber } from "../managed.ts";
 import type { Durability, Restored } from "../state_machine.ts";
 import type { SystemRecord } from "../system_record.ts";
 import type { DigestScheme } from "./database/digest.ts";
@@ -16,7 +16,7 @@ export interface Report {
   readonly values: readonly unknown[];
 }
 
-export interface Store {
+export interface Store extends Scrubber {
   /** The connection for commands and short queries. A restore replaces it. */
   readonly connection: Connection;
   /** The version of the schema, or 0 before the first migration. */

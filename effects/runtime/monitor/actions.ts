@@ -60,6 +60,16 @@ export function postRelease(call: NodeCall<Pick<AnyNode, "id" | "release" | "sta
   );
 }
 
+/** The response is a success even if a member has not finished, which its body says. */
+export function postErase(call: NodeCall<Pick<AnyNode, "erase" | "id" | "status">>): HttpResult {
+  return pipe(
+    TE.fromEither(optionsOf(withLongTimeout(call))),
+    TE.flatMap((options) =>
+      callNode(call, "write", (node) => node.erase(options), (erasure) => E.right(jsonReply(erasure)))
+    ),
+  );
+}
+
 export function deleteMember(call: ActionCall): HttpResult {
   const [idText] = call.parts;
   const memberId = pipe(parseId(idText), E.fromNullable(invalidId(idText)));

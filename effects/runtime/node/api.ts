@@ -31,9 +31,11 @@ import { requestTransfer, type TransferParts } from "./admin/request_transfer.ts
 import { explainRejection } from "./forming/member_changes.ts";
 import { validateChanges } from "./forming/validate_changes.ts";
 import type { NodeComponents } from "./components.ts";
+import { erase } from "./erasure/erase.ts";
 import { closeGracefully, type PendingWork } from "./graceful_close.ts";
 import type { RunningNode } from "./node.ts";
 import type {
+  Erasure,
   MemberChanges,
   NodeEvent,
   ProposalRejected,
@@ -321,6 +323,11 @@ export class NodeHandle<Command, Reply, Query, Answer>
       await snapshots.scrub(); // logs the corruption, and writes a new file
     }
     return E.left({ type: "Unknown", message: "Cannot create a snapshot. See the log for the cause." });
+  }
+
+  erase(options: RequestOptions = {}): Promise<Either<ProposeError, Erasure>> {
+    const { context, eraser, reads, requests, writeQueue } = this.#parts;
+    return this.#answered(() => erase({ ...context, eraser, reads, requests, writeQueue }, requestOptions(options)));
   }
 
   async repairFrom(donor: NodeId): Promise<Either<ProposalRejected, void>> {

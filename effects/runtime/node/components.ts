@@ -26,6 +26,7 @@ import { Arrivals, type LocalArrival } from "../session/arrivals.ts";
 import { DiskWatch } from "./replica/disk_space.ts";
 import { abilitiesOf, type Engine, type NodeContext } from "./state/engine.ts";
 import { Events } from "./state/events.ts";
+import { Eraser } from "./erasure/eraser.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { ResultGate } from "./replica/result_gate.ts";
@@ -135,6 +136,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
   readonly leadership: Leadership;
   readonly membership: Membership<Reply>;
   readonly confirmation: Confirmation;
+  readonly eraser: Eraser;
   readonly changeRequests: ChangeRequests;
   readonly addressChanges: AddressChanges;
   readonly forming: NodeForming;
@@ -367,6 +369,20 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     this.membership = membership;
     const confirmation = new Confirmation({ ...context, rpc });
     this.confirmation = confirmation;
+    this.eraser = new Eraser({
+      ...context,
+      applier,
+      cluster,
+      compaction: this.compaction,
+      confirmation,
+      disk,
+      leadership,
+      machine,
+      network,
+      rpc,
+      snapshots,
+      archivedCopies: async () => await this.archive?.copies() ?? [],
+    });
     const changeRequests = new ChangeRequests({
       ...context,
       cluster,
@@ -414,6 +430,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       confirmation,
       connections,
       disk,
+      eraser: this.eraser,
       job,
       leaderWork,
       moves,

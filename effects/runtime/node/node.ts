@@ -348,6 +348,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
       parts.marks?.tick();
       parts.integrity.tick();
       parts.archive?.tick();
+      parts.eraser.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
       if (isActive || this.node.configuration.learners.length > 0) {

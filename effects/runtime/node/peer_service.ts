@@ -13,6 +13,7 @@ import type { ClientDirectory } from "./peers/client_directory.ts";
 import type { Connections } from "./leadership/connections.ts";
 import type { NodeContext } from "./state/engine.ts";
 import type { DiskWatch } from "./replica/disk_space.ts";
+import type { Eraser } from "./erasure/eraser.ts";
 import type { Integrity } from "./replica/integrity.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeaderWork } from "./leadership/leader_work.ts";
@@ -42,6 +43,7 @@ export interface PeerServiceParts extends NodeContext {
   readonly confirmation: Pick<Confirmation, "commitEntry">;
   readonly connections: Connections;
   readonly disk: DiskWatch;
+  readonly eraser: Pick<Eraser, "report">;
   readonly leadership: Leadership;
   readonly integrity: Integrity;
   readonly job: JobRecord;
@@ -136,6 +138,8 @@ export class PeerService {
         return encodeResponse(request.type, E.right({ ...this.#dateResponse(), report: this.#report() }));
       case "Question":
         return encodeResponse(request.type, this.#parts.questions.answer(request.question));
+      case "Erasure":
+        return encodeResponse(request.type, E.right(await this.#parts.eraser.report()));
       case "ResetTime":
         return encodeResponse(request.type, await stamping.reset());
       case "Clients":

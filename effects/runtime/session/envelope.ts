@@ -7,6 +7,7 @@
 // 3 session                                          closes a session
 // 4 key, command                                     applied once for each key, as long as it is remembered
 // 8 time, index, key, command                        the same, with its arrival (since cluster version 5)
+// 9                                                  asks for an erasure (since cluster version 11)
 // ```
 //
 // An entry of kind 8 is rejected if an earlier attempt could have expired since its arrival. If the proposing node has in
@@ -60,7 +61,7 @@ export interface Arrival {
 }
 
 /** The decoded data of an entry. */
-export type Envelope = Plain | Open | InSession | Close | Keyed;
+export type Envelope = Plain | Open | InSession | Close | Keyed | Tagged<"Erase">;
 
 export function encodeEnvelope(envelope: Envelope): Bytes {
   if (envelope.type === "Plain") return plain(envelope.command);
@@ -89,6 +90,9 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
       }
       writer.string(envelope.key);
       break;
+    case "Erase":
+      writer.u8(ERASE);
+      break;
   }
   const command = "command" in envelope ? envelope.command : NO_BYTES;
   const data = SLAB.allocate(writer.length + command.length);
@@ -102,9 +106,10 @@ const HEADER = new Writer();
 
 const TAG = 7;
 const KEYED_WITH_ARRIVAL = 8;
+const ERASE = 9;
 
 /** The highest first byte of an entry that a node writes. */
-export const MAX_ENTRY_KIND = KEYED_WITH_ARRIVAL;
+export const MAX_ENTRY_KIND = ERASE;
 
 /** The sender's node id, the name of its process and a counter: four bytes each. */
 const TAG_BYTES = 12;
@@ -158,6 +163,8 @@ function readOther(reader: Reader): Envelope {
       const key = reader.string();
       return { type: "Keyed", key, command: reader.remaining(), arrival };
     }
+    case ERASE:
+      return { type: "Erase" };
     default:
       throw reader.failure(`unknown entry kind ${kind}, possibly written by a newer release`);
   }

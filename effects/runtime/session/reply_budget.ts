@@ -13,6 +13,17 @@ export class ReplyBudget {
     this.#unmeasured.set(name, session);
   }
 
+  /** Call when a session has lost replies without being used. It keeps its place in the order. */
+  shrunk(name: string, session: StoredSession): void {
+    const before = this.#measured.get(name);
+    if (this.#unmeasured.has(name)) this.#unmeasured.set(name, session);
+    if (before === undefined) return;
+    const bytes = replyBytesOf(session);
+    if (bytes === 0) return this.delete(name);
+    this.#measured.set(name, { session, bytes });
+    this.#totalBytes += bytes - before.bytes;
+  }
+
   delete(name: string): void {
     this.#totalBytes -= this.#measured.get(name)?.bytes ?? 0;
     this.#measured.delete(name);
@@ -22,8 +33,7 @@ export class ReplyBudget {
   /** Removes and returns the least recently used sessions until the replies of the rest fit into `maxBytes`. */
   takeExcess(maxBytes: number): readonly (readonly [string, StoredSession])[] {
     for (const [name, session] of this.#unmeasured) {
-      let bytes = 0;
-      for (const { reply } of session.replies.values()) bytes += reply.length;
+      const bytes = replyBytesOf(session);
       if (bytes > 0) this.#measured.set(name, { session, bytes });
       this.#totalBytes += bytes;
     }
@@ -36,4 +46,10 @@ export class ReplyBudget {
     }
     return excess;
   }
+}
+
+function replyBytesOf({ replies }: StoredSession): number {
+  let bytes = 0;
+  for (const { reply } of replies.values()) bytes += reply.length;
+  return bytes;
 }

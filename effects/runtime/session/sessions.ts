@@ -6,11 +6,21 @@
 // log time, but makes no large jumps.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { beginWait, endWait, type ErasureSchedule, NO_ERASURE } from "../../../core/erasure/schedule.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import type { SystemRecord } from "../../machine/system_record.ts";
-import { type CachedReply, decodeSession, encodeSession, NO_DIGEST, type StoredSession } from "./stored_session.ts";
+import {
+  type CachedReply,
+  decodeSchedule,
+  decodeSession,
+  encodeSchedule,
+  encodeSession,
+  NO_DIGEST,
+  type StoredSession,
+  withoutReplies,
+} from "./stored_session.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 import { type SessionLimits, type TableLimits, tableLimitsOf } from "./limits.ts";
 
@@ -22,6 +32,7 @@ export type Verdict =
   | { readonly type: "Repeat"; readonly kept: CachedReply }
   | { readonly type: "Opened"; readonly session: number }
   | { readonly type: "Closed" }
+  | { readonly type: "Erasing"; readonly index: number }
   | { readonly type: "SessionExpired" }
   /** The key belongs to another command. */
   | { readonly type: "KeyReused" }
@@ -35,12 +46,20 @@ const MAX_REPLIES = 1_000;
 /** Spreads the evictions after a burst over several entries, to bound latency. */
 const MAX_EVICTIONS_PER_ENTRY = 1_000;
 
+/** Spreads an erasure over several timestamps, for the same reason. */
+const MAX_ERASED_PER_ENTRY = 5_000;
+
+const ERASURE_KEY = "erasure";
+
 /** The name prefix of idempotency keys. Sessions use "s". */
 const KEY_PREFIX = "k";
 
 /** The session table, ordered from least to most recently used. */
 export class Sessions {
   limits: TableLimits;
+  erasure: ErasureSchedule = NO_ERASURE;
+  /** The value of `erasure` when `changes` was last called. */
+  #storedErasure = NO_ERASURE;
   readonly #time: LogTime;
   readonly #sessions = new Map<string, StoredSession>();
   /** The names of the sessions that were stored or deleted since `changes` was last called. */
@@ -76,6 +95,10 @@ export class Sessions {
         return this.#close(envelope);
       case "Keyed":
         return this.#keyed(envelope, index);
+      case "Erase":
+        this.erasure = { ...this.erasure, requested: index };
+        this.#advanceErasure(index);
+        return { type: "Erasing", index };
     }
   }
 
@@ -91,6 +114,44 @@ export class Sessions {
       this.#sessions.set(name, { ...session, acknowledged: Math.max(...session.replies.keys()), replies: new Map() });
       this.#changed.add(name);
     }
+    this.#advanceErasure(index);
+  }
+
+  /** Drops the replies from before an erasure, but only after the retention period, within which a retry must get its reply. */
+  #advanceErasure(index: number): void {
+    while (this.erasure.requested > this.erasure.cleared) {
+      if (this.erasure.waiting === 0) this.erasure = beginWait(this.erasure, index, this.#newestAge());
+      const mayBeRetried = this.#sessions.size > 0 && !this.#time.isOld(this.erasure.waitingAge);
+      if (mayBeRetried || !this.#dropErasedReplies()) return;
+      this.erasure = endWait(this.erasure);
+    }
+  }
+
+  #newestAge(): number {
+    let age = 0;
+    for (const { usedAge } of this.#sessions.values()) age = Math.max(age, usedAge);
+    return age;
+  }
+
+  /** Returns whether none is left. */
+  #dropErasedReplies(): boolean {
+    let dropped = 0;
+    for (const [name, stored] of this.#sessions) {
+      const through = this.#erasedThrough(stored);
+      const hasData = through > 0 && [...stored.replies.values()].some(({ reply }) => reply.length > 0);
+      if (!hasData && stored.erasedThrough === 0) continue;
+      if (dropped++ === MAX_ERASED_PER_ENTRY) return false;
+      const session = { ...withoutReplies(stored, through), erasedThrough: 0 };
+      this.#sessions.set(name, session);
+      this.#replies.shrunk(name, session);
+      this.#changed.add(name);
+    }
+    return true;
+  }
+
+  /** The last sequence number whose reply the waiting erasure must drop, or 0. Call it before a use changes `usedIndex`. */
+  #erasedThrough({ erasedThrough, replies, usedIndex }: StoredSession): number {
+    return usedIndex >= this.erasure.waiting ? erasedThrough : Math.max(0, ...replies.keys());
   }
 
   /** Deletes the least recently used sessions while they exceed a limit, and are older than the retention period. */
@@ -115,20 +176,19 @@ export class Sessions {
     return this.#forgottenAge < this.#time.earliestAttempt(age);
   }
 
-  /** The log time at which a timestamp is next needed for eviction, or null. */
+  /** The log time at which a timestamp is next needed for an eviction or an erasure, or null. */
   due(): number | null {
-    if (this.#time.now === 0 || this.#sessions.size <= this.limits.sessions) return null;
+    const { waiting, waitingAge } = this.erasure;
+    const forErasure = waiting === 0 ? null : this.#time.due(waitingAge);
+    if (this.#time.now === 0 || this.#sessions.size <= this.limits.sessions) return forErasure;
     const [oldest] = this.#sessions.values();
-    return oldest === undefined ? null : this.#time.due(oldest.usedAge);
+    return oldest === undefined ? forErasure : Math.min(this.#time.due(oldest.usedAge), forErasure ?? Infinity);
   }
 
   /** Makes retries fail instead of getting a cached reply. Their commands stay deduplicated. */
   forgetReplies(): void {
     for (const [name, stored] of this.#sessions) {
-      const session = { ...stored, replies: new Map(stored.replies) };
-      // Peers would still apply a command that fills a gap, so this node must not count it as acknowledged.
-      while (session.replies.delete(session.acknowledged + 1)) session.acknowledged++;
-      for (const kept of session.replies.values()) kept.reply = NO_BYTES;
+      const session = withoutReplies(stored, Infinity);
       this.#sessions.set(name, session);
       this.#replies.used(name, session);
     }
@@ -136,16 +196,18 @@ export class Sessions {
 
   /** The records that changed since the last call. */
   changes(): readonly SystemRecord[] {
-    if (this.#changed.size === 0) return [];
+    if (this.#changed.size === 0 && this.erasure === this.#storedErasure) return [];
     const records = [...this.#changed].map((name): SystemRecord => {
       const session = this.#sessions.get(name);
       return { key: `session/${name}`, value: session === undefined ? null : encodeSession(session) };
     });
-    this.#changed.clear();
+    if (this.erasure !== this.#storedErasure) records.push(...erasureRecords(this.erasure));
+    this.forgetChanges();
     return records;
   }
 
   forgetChanges(): void {
+    this.#storedErasure = this.erasure;
     this.#changed.clear();
   }
 
@@ -166,7 +228,7 @@ export class Sessions {
       if (!names[at].startsWith(KEY_PREFIX)) known[at] = encodeSession(session);
       at++;
     }
-    return recordsOf(names, known);
+    return recordsOf(names, known, this.erasure);
   }
 
   /** Replaces the table, ignoring records of other kinds. */
@@ -174,15 +236,17 @@ export class Sessions {
     this.#sessions.clear();
     this.#replies = new ReplyBudget();
     this.#forgottenAge = this.#time.retainedSince;
+    this.erasure = NO_ERASURE;
     const found: [string, StoredSession][] = [];
     for (const { key, value } of records) {
+      if (value !== null && key === ERASURE_KEY) this.erasure = decodeSchedule(value);
       if (value !== null && key.startsWith("session/")) {
         const name = key.slice("session/".length);
         found.push([name, decodeSession(name, value)]);
       }
     }
     for (const [name, session] of found.sort(([, a], [, b]) => a.usedIndex - b.usedIndex)) this.#put(name, session);
-    this.#changed.clear();
+    this.forgetChanges();
   }
 
   #inSession({ session: id, sequence, acknowledged, command }: InSession, index: number): Verdict {
@@ -190,6 +254,7 @@ export class Sessions {
     const session = this.#sessions.get(name);
     if (session === undefined) return { type: "SessionExpired" };
     this.#put(name, session);
+    session.erasedThrough = this.#erasedThrough(session);
     session.usedIndex = index;
     session.usedAge = this.#time.age;
     if (acknowledged > session.acknowledged) {
@@ -207,7 +272,7 @@ export class Sessions {
     const digest = digestOf(command);
     const session = known === undefined
       ? this.#newSession(index, digest)
-      : { ...known, usedIndex: index, usedAge: this.#time.age };
+      : { ...known, usedIndex: index, usedAge: this.#time.age, erasedThrough: this.#erasedThrough(known) };
     this.#put(name, session);
     this.#evict(index);
     if (session.digest !== digest && session.digest !== NO_DIGEST) return { type: "KeyReused" };
@@ -261,7 +326,7 @@ export class Sessions {
   }
 
   #newSession(index: number, digest: number): StoredSession {
-    return { usedIndex: index, usedAge: this.#time.age, digest, acknowledged: 0, replies: new Map() };
+    return { usedIndex: index, usedAge: this.#time.age, digest, acknowledged: 0, replies: new Map(), erasedThrough: 0 };
   }
 
   /** Without log time the table is never full, because the oldest session is evicted regardless of age. */
@@ -270,7 +335,17 @@ export class Sessions {
   }
 }
 
-function* recordsOf(names: readonly string[], known: readonly (StoredSession | Bytes)[]): Generator<SystemRecord> {
+/** There is no record before the first erasure. */
+function erasureRecords(erasure: ErasureSchedule): readonly SystemRecord[] {
+  return erasure.requested === 0 ? [] : [{ key: ERASURE_KEY, value: encodeSchedule(erasure) }];
+}
+
+function* recordsOf(
+  names: readonly string[],
+  known: readonly (StoredSession | Bytes)[],
+  erasure: ErasureSchedule,
+): Generator<SystemRecord> {
+  yield* erasureRecords(erasure);
   for (const [i, one] of known.entries()) {
     yield { key: `session/${names[i]}`, value: isInstance(one, Uint8Array) ? one : encodeSession(one) };
   }

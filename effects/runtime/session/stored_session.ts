@@ -1,9 +1,10 @@
 // A session or an idempotency key in the session table, and its form in a snapshot.
 //
 // ```text
-// usedIndex · acknowledged · number of replies · (sequence · reply)… · usedAge? · digest?
+// usedIndex · acknowledged · number of replies · (sequence · reply)… · usedAge? · digest? · erasedThrough?
 // ```
-import type { Bytes } from "../../../core/entry.ts";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import type { ErasureSchedule } from "../../../core/erasure/schedule.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Slab } from "../../wire/slab.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -26,6 +27,8 @@ export interface StoredSession {
   /** The client has the replies up to this sequence number, so they are no longer cached. */
   acknowledged: number;
   readonly replies: Map<number, CachedReply>;
+  /** If the session was used while an erasure waits: the last sequence number from before that erasure. Otherwise 0. */
+  erasedThrough: number;
 }
 
 export const NO_DIGEST = 0;
@@ -34,8 +37,10 @@ export const NO_DIGEST = 0;
 const WRITER = new Writer();
 const SLAB = new Slab();
 
-/** `usedAge` and `digest` are optional trailing fields, which older releases ignore. */
-export function encodeSession({ usedIndex, usedAge, digest, acknowledged, replies }: StoredSession): Bytes {
+/** The last three fields are optional, and older releases ignore them. */
+export function encodeSession(
+  { usedIndex, usedAge, digest, acknowledged, replies, erasedThrough }: StoredSession,
+): Bytes {
   const writer = WRITER;
   writer.reset();
   writer.varint(usedIndex);
@@ -45,8 +50,9 @@ export function encodeSession({ usedIndex, usedAge, digest, acknowledged, replie
     writer.varint(sequence);
     writer.bytes(reply);
   }
-  if (usedAge > 0 || digest !== NO_DIGEST) writer.varint(usedAge);
-  if (digest !== NO_DIGEST) writer.varint(digest);
+  if (usedAge > 0 || digest !== NO_DIGEST || erasedThrough > 0) writer.varint(usedAge);
+  if (digest !== NO_DIGEST || erasedThrough > 0) writer.varint(digest);
+  if (erasedThrough > 0) writer.varint(erasedThrough);
   return SLAB.copy(writer.view());
 }
 
@@ -62,5 +68,34 @@ export function decodeSession(name: string, value: Bytes): StoredSession {
   }
   const usedAge = reader.rest > 0 ? reader.varint() : 0;
   const digest = reader.rest > 0 ? reader.varint() : NO_DIGEST;
-  return { usedIndex, usedAge, digest, acknowledged, replies };
+  const erasedThrough = reader.rest > 0 ? reader.varint() : 0;
+  return { usedIndex, usedAge, digest, acknowledged, replies, erasedThrough };
+}
+
+/** A copy of `stored` that lacks the replies up to the sequence number `through`. Their commands stay deduplicated. */
+export function withoutReplies(stored: StoredSession, through: number): StoredSession {
+  const session = { ...stored, replies: new Map(stored.replies) };
+  // A command that fills a gap must still be applied, so the replies after a gap only become empty.
+  while (session.acknowledged < through && session.replies.delete(session.acknowledged + 1)) session.acknowledged++;
+  for (const kept of session.replies.values()) {
+    if (kept.sequence <= through) session.replies.set(kept.sequence, { ...kept, reply: NO_BYTES });
+  }
+  return session;
+}
+
+/** The form of an erasure's schedule in a snapshot: its four numbers. */
+export function encodeSchedule({ cleared, requested, waiting, waitingAge }: ErasureSchedule): Bytes {
+  const writer = new Writer();
+  for (const field of [requested, waiting, waitingAge, cleared]) writer.varint(field);
+  return writer.copy();
+}
+
+export function decodeSchedule(value: Bytes): ErasureSchedule {
+  const reader = new Reader(value);
+  return {
+    requested: reader.varint(),
+    waiting: reader.varint(),
+    waitingAge: reader.varint(),
+    cleared: reader.varint(),
+  };
 }

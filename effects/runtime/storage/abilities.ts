@@ -21,6 +21,17 @@ export interface StorageAbilities {
    * because the storage does not know whether the snapshot is about to be installed.
    */
   deleteUninstalled(at: EntryId): void;
+  /** Null if the storage cannot promise to remove compacted entries from its files. */
+  readonly eraser: LogEraser | null;
+}
+
+export interface LogEraser {
+  /** Continues the log in a new file. Resolves with the index through which it must be compacted to delete the earlier ones. */
+  closeSegment(): Promise<number>;
+  /** Durably deletes all files that compaction has made obsolete. */
+  removeCompacted(): Promise<void>;
+  /** The paths of the logs and snapshots that were set aside for the operator. */
+  keptFiles(): readonly string[];
 }
 
 const PLAIN_STORAGE: StorageAbilities = {
@@ -29,6 +40,7 @@ const PLAIN_STORAGE: StorageAbilities = {
   missingFiles: () => [],
   logHeadroom: () => Infinity,
   deleteUninstalled: () => {},
+  eraser: null,
 };
 
 export function storageAbilities(storage: OpenStorage): StorageAbilities {

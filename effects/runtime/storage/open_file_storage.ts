@@ -37,6 +37,9 @@ interface StorageParts {
   unlock(): void;
 }
 
+/** A segment or a snapshot with a suffix, such as `.corrupt` or `.removed-3`, or the state that a repair has replaced. */
+const KEPT = /^(log|snapshot|received)-[\d-]+\.(seg|snap|snapshot)\.|^replaced-[\d-]+\.backup/;
+
 export class OpenFileStorage implements OpenStorage {
   readonly [ABILITIES]: StorageAbilities = {
     of: "storage",
@@ -44,6 +47,14 @@ export class OpenFileStorage implements OpenStorage {
     missingFiles: () => this.#missingFiles(),
     logHeadroom: () => this.#parts.log.headroom,
     deleteUninstalled: (at) => this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at)),
+    eraser: {
+      closeSegment: () => this.#closeSegment(),
+      removeCompacted: () => this.#removeCompacted(),
+      keptFiles: () => {
+        const { folder } = this.#parts;
+        return folder.list().filter((name) => KEPT.test(name)).map((name) => folder.show(name));
+      },
+    },
   };
   readonly #parts: StorageParts;
   #syncing: Promise<void> | null = null;
@@ -146,6 +157,26 @@ export class OpenFileStorage implements OpenStorage {
 
   space(): DiskSpace | null {
     return this.#parts.folder.space();
+  }
+
+  async #closeSegment(): Promise<number> {
+    const { segments } = this.#parts;
+    const { sequence } = segments;
+    while (!segments.isClosed(sequence)) {
+      await this.#attemptOnDisposable(() => segments.endEarly(sequence));
+      await this.sync();
+    }
+    return segments.lastClosedIndex;
+  }
+
+  /** Each sync deletes one segment. */
+  async #removeCompacted(): Promise<void> {
+    const { folder, log, segments } = this.#parts;
+    do {
+      if (segments.isUnlinked) throw misuse("Cannot delete the old log: the data directory was deleted or moved.");
+      await this.sync();
+    } while (log.hasObsoleteSegment);
+    this.#attempt(() => folder.sync());
   }
 
   #missingFiles(): readonly string[] {

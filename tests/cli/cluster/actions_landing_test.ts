@@ -1,6 +1,11 @@
-// The commands `members` and `release`, through the monitors of a service on real ports. Its nodes run on simulated time.
+// The commands `members`, `release` and `erase`, through the monitors of a service on real ports. Its nodes run on simulated time.
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { membersCommand, releaseCommand, statusCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
+import {
+  eraseCommand,
+  membersCommand,
+  releaseCommand,
+  statusCommand,
+} from "../../../effects/cli/cluster/cluster_commands.ts";
 import type { CliCommand } from "../../../effects/cli/command.ts";
 import type { Parameters, RawValuesOf } from "../../../effects/cli/parameter.ts";
 import type { MonitorOptions } from "../../../effects/mod.ts";
@@ -63,6 +68,16 @@ test("members lists the members and removes one, and release ends a hold", async
   assertMatch(await run(membersCommand, { add: ["4=a:1", "4=b:1"] }), /^2\nerror: Node 4 must have one address/);
 });
 
+test("erase succeeds only if every member has finished", async () => {
+  await using cluster = await service({ admin: true });
+  const { billing, run } = cluster;
+  assertMatch(await run(eraseCommand), /^0\nEvery member has erased/);
+  await billing.wait(billing.node(3).close());
+  await billing.clock.advance(5_000);
+  assertMatch(await run(eraseCommand), /^1\nNode 3 has not erased the deleted data. It does not answer/);
+  assertMatch(await run(eraseCommand, { json: true }), /^1\n{"index":\d+,"unfinished":\[{"member":3,/);
+});
+
 test("a monitor changes nothing unless its service allows that", async () => {
   await using cluster = await service({});
   assertMatch(await cluster.run(membersCommand, { remove: ["3"] }), /^2\n.*admin: true/);
@@ -73,7 +88,7 @@ test("a monitor changes nothing unless its service allows that", async () => {
 test("a change needs the full token, and TLS if it comes from another machine", async () => {
   await using cluster = await service({ admin: true, token: "full", readToken: "read" });
   const full = { authorization: "Bearer full" };
-  for (const path of ["/members", "/release"]) {
+  for (const path of ["/members", "/release", "/erase"]) {
     assertMatch(await cluster.post(path, {}), /^401/);
     assertMatch(await cluster.post(path, { authorization: "Bearer read" }), /^403/);
     assertMatch(await cluster.post(path, { ...full, "x-forwarded-for": "203.0.113.9" }), /^403.*only over TLS/);

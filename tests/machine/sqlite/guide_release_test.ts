@@ -25,6 +25,8 @@ releaseTest("the SQLite guide prints what it shows, and erases a customer from e
   const text = fs.readFileSync(fileURLToPath(new URL(SQLITE_GUIDE, ROOT)), "utf8");
   const lesson = { title: SQLITE_GUIDE, name: SQLITE_GUIDE, text, files: {}, commands: commandsIn(text) };
   const move = relocation(lesson);
-  const relocate = (source: string): string => move(source).replace(/deno (run|test) -A/, `$& ${CONFIG}`);
+  const cli = `deno run -A "${fileURLToPath(new URL("effects/cli.ts", ROOT))}" `;
+  const relocate = (source: string): string =>
+    move(source).replace(/^raftfold /, cli).replace(/deno (run|test) -A/, `$& ${CONFIG}`);
   await followLesson(lesson, relocate, save(relocate), {});
 });

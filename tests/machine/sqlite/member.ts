@@ -19,7 +19,7 @@ export type Request =
   | { readonly type: "propose"; readonly command: readonly Statement[]; readonly key?: string }
   | { readonly type: "report"; readonly text: string }
   | { readonly type: "add"; readonly id: number; readonly address: string }
-  | { readonly type: "compact" | "digest" | "pad" | "status" | "version" };
+  | { readonly type: "compact" | "digest" | "erase" | "pad" | "status" | "version" };
 
 const LONG = { timeoutMs: 1_000_000 };
 
@@ -58,6 +58,8 @@ async function answer(request: Request): Promise<unknown> {
       return null;
     case "compact":
       return await node.barrier(LONG).then(() => node.compact());
+    case "erase":
+      return await node.erase();
     case "version":
       return node.status().machine?.version;
     case "digest":

@@ -32,6 +32,7 @@ Deno.test("envelopes round-trip", () => {
     open,
     inSession(7, 3, "set", 2),
     { type: "Close", session: 7 },
+    { type: "Erase" },
     keyed("a key", "set"),
     { type: "Keyed", key: "a key", command: bytes("set"), arrival: { time: 1_800_000_000_000, index: 7 } },
   ];
@@ -39,7 +40,7 @@ Deno.test("envelopes round-trip", () => {
 });
 
 Deno.test("malformed envelopes are rejected", () => {
-  for (const data of [[], [9], [2], [4, 200], [3, 0x80]]) {
+  for (const data of [[], [10], [2], [4, 200], [3, 0x80]]) {
     assertEquals(E.isLeft(decodeEnvelope(Uint8Array.from(data))), true, `${data}`);
   }
 });

@@ -11,6 +11,9 @@ import { hashSchema, schemaOf } from "./digest.ts";
 const POSITION = OWN_PREFIX;
 const RECORDS = `${OWN_PREFIX}_records`;
 
+/** The key of the one row in `RECORDS` that describes the file, and is not replicated. Commands could see a further table. */
+const SCRUBBED = JSON.stringify("scrubbed");
+
 export interface Position {
   /** The index of the last applied entry. */
   readonly index: number;
@@ -56,7 +59,7 @@ function hashNames(database: DatabaseSync): string {
 }
 
 export function readRecords(database: DatabaseSync): readonly SystemRecord[] {
-  const rows = database.prepare(`SELECT key, value FROM ${RECORDS}`).all();
+  const rows = database.prepare(`SELECT key, value FROM ${RECORDS} WHERE key <> ?`).all(SCRUBBED);
   return rows.map(({ key, value }) => ({ key: JSON.parse(String(key)), value: value as Uint8Array }));
 }
 
@@ -75,7 +78,17 @@ export function storeRecords(connection: Connection, records: Iterable<SystemRec
 }
 
 export function deleteRecords(connection: Connection): void {
-  connection.own(`DELETE FROM ${RECORDS}`).run();
+  connection.own(`DELETE FROM ${RECORDS} WHERE key <> ?`).run(SCRUBBED);
+}
+
+/** See `Scrubber`. */
+export function readScrubbed(database: DatabaseSync): number {
+  const query = `SELECT CAST(value AS INTEGER) AS erasure FROM ${RECORDS} WHERE key = ?`;
+  return Number(database.prepare(query).get(SCRUBBED)?.erasure ?? 0);
+}
+
+export function storeScrubbed(database: DatabaseSync, erasure: number): void {
+  database.prepare(`REPLACE INTO ${RECORDS} VALUES (?, CAST(? AS BLOB))`).run(SCRUBBED, String(erasure));
 }
 
 /** Call at the end of a migration. */

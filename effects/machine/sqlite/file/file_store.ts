@@ -12,7 +12,7 @@ import { StoreFailure } from "../../store_failure.ts";
 import type { SystemRecord } from "../../system_record.ts";
 import type { Migration } from "../database/migrate.ts";
 import { openWriter } from "../database/open.ts";
-import { type Position, readRecords } from "../database/own_tables.ts";
+import { type Position, readRecords, readScrubbed } from "../database/own_tables.ts";
 import type { Connection } from "../sql/connection.ts";
 import { localFailure } from "../sql/errors.ts";
 import type { SqlRow } from "../sql/values.ts";
@@ -36,6 +36,7 @@ interface Opened {
   readonly writer: Writer;
   readonly records: readonly SystemRecord[];
   readonly isUnlinked: () => boolean;
+  readonly scrubbed: number;
 }
 
 export class FileStore implements Store {
@@ -48,6 +49,9 @@ export class FileStore implements Store {
   #mismatches = "";
   #writer: Writer;
   #isUnlinked: () => boolean;
+  #scrubbed: number;
+  /** Resolves when the database that a scrub has replaced is closed and deleted. */
+  #retiring: Promise<unknown> = Promise.resolve();
   /** Whether a snapshot has replaced the database, and no comparison was requested since. */
   #isNew = false;
   #closing: Promise<void> | null = null;
@@ -56,10 +60,11 @@ export class FileStore implements Store {
     const files = new DatabaseFiles(directory);
     this.#files = files;
     const notices: string[] = [];
-    const { isUnlinked, records, writer } = this.#openOrQuarantine(notices);
+    const { isUnlinked, records, scrubbed, writer } = this.#openOrQuarantine(notices);
     const { index } = writer.transaction.position;
     this.#writer = writer;
     this.#isUnlinked = isUnlinked;
+    this.#scrubbed = scrubbed;
     writer.transaction.wasEdited = index > 0 && files.wasTouched;
     this.durability = {
       index,
@@ -138,13 +143,17 @@ export class FileStore implements Store {
   }
 
   async *snapshot(): AsyncGenerator<Bytes, void> {
-    if (this.#files.freeBytes < COPY_ROOM * this.#writer.bytes) {
-      throw new StoreFailure(`The volume of ${this.#files.directory} has no room for a copy of the database.`);
-    }
+    this.#requireRoom();
     const isLost = this.#isUnlinked();
     const copy = isLost ? this.#files.newTemporaryElsewhere() : this.#files.newTemporary();
     try {
-      await (isLost ? this.#writer.copyTo(copy) : this.#read((thread) => thread.run("copy", copy)));
+      if (isLost) await this.#writer.copyTo(copy);
+      else {
+        await this.#read(async (thread) => {
+          await thread.run("copy", copy);
+          await thread.run("verify", copy); // No peer must get a damaged copy.
+        });
+      }
       yield* readChunks(copy);
     } finally {
       await removeDatabase(copy);
@@ -175,26 +184,90 @@ export class FileStore implements Store {
     const { node } = this.#writer;
     await this.#writer.close();
     const old = this.#files.replaceWith(incoming, isRepair);
-    const { isUnlinked, writer } = this.#open();
-    this.#writer = writer;
-    this.#isUnlinked = isUnlinked;
-    writer.node = node;
-    await writer.sync();
-    if (!isRepair) await removeDatabase(old);
+    await this.#reopen().sync();
+    if (!isRepair) await this.#files.removeReplaced(old);
     else node?.report(`The repair has kept the old database as ${old}. Delete it when you no longer need it`);
     // Until a copy has matched every voter, it cannot help to outvote an edited replica.
     this.#isNew = true;
   }
 
+  scrubbed(): number {
+    return this.#scrubbed;
+  }
+
+  /** Only a copy is changed, so a failure or a kill leaves the database as it was. Queries and reports continue. */
+  async scrub(erasure: number): Promise<void> {
+    this.#requireRoom();
+    const copy = this.#files.newTemporary();
+    const release = this.#writer.node?.holdBatches();
+    try {
+      await this.#read(async (thread) => {
+        await thread.run("copy", copy);
+        // Commands can break a full-text index on every node, which no repair would fix.
+        await thread.run("scrub", copy, erasure).catch((error) => {
+          throw new StoreFailure(`Cannot rewrite a copy of the database. ${reasonOf(error)}`);
+        });
+      });
+      if (this.#closing !== null) throw new StoreFailure("The database is closed.");
+      const retiring = this.#continueWith(copy);
+      this.#retiring = retiring.catch(() => {});
+      await retiring;
+    } finally {
+      release?.();
+      await removeDatabase(copy);
+    }
+  }
+
+  /** Switches to a copy of the present state, before it returns. */
+  async #continueWith(copy: string): Promise<void> {
+    const old = this.#writer;
+    try {
+      this.#files.replaceWith(copy, false);
+      const { connection, transaction } = this.#reopen();
+      connection.onWarning = old.connection.onWarning;
+      transaction.wasEdited = old.transaction.wasEdited;
+    } catch (error) {
+      throw old.connection.fail(error); // The next start may open the copy, so the old file must take no further command.
+    }
+    await old.drained();
+    await old.close();
+    await this.#writer.sync();
+    await this.#files.removeReplaced(old.path);
+  }
+
+  keptFiles(): readonly string[] {
+    return this.#files.kept;
+  }
+
   close(): Promise<void> {
     this.#readers.abortAll("the node has stopped");
-    return this.#closing ??= Promise.all([this.#threads.close(), this.#reports.close(), this.#writer.close()]).then(
+    return this.#closing ??= Promise.all([
+      this.#threads.close(),
+      this.#reports.close(),
+      this.#writer.close(),
+      this.#retiring,
+    ]).then(
       () => {
         // The note would hide an edit that no node has learned of.
         if (!this.#writer.transaction.wasEdited) this.#files.noteClosed();
         this.#files.unlock();
       },
     );
+  }
+
+  #requireRoom(): void {
+    if (this.#files.freeBytes >= COPY_ROOM * this.#writer.bytes) return;
+    throw new StoreFailure(`The volume of ${this.#files.directory} has no room for a copy of the database.`);
+  }
+
+  /** Opens the database that has replaced the writer's. */
+  #reopen(): Writer {
+    const { isUnlinked, scrubbed, writer } = this.#open();
+    writer.node = this.#writer.node;
+    this.#writer = writer;
+    this.#isUnlinked = isUnlinked;
+    this.#scrubbed = scrubbed;
+    return writer;
   }
 
   #read<A>(work: (thread: Thread) => Promise<A>): Promise<A> {
@@ -240,7 +313,8 @@ export class FileStore implements Store {
       connection = openWriter(path);
       wal.opened(generationOf(connection.database));
       const writer = new Writer(new SharedTransaction(connection, path), this.#files, this.#readers);
-      return { writer, records: readRecords(connection.database), isUnlinked: watchPath(path) };
+      const { database } = connection;
+      return { writer, records: readRecords(database), scrubbed: readScrubbed(database), isUnlinked: watchPath(path) };
     } catch (error) {
       connection?.database.close();
       const failure = localFailure(error);

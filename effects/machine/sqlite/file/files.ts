@@ -1,7 +1,8 @@
 // The files in a machine's directory.
 //
 // The database is `state-N.db`. A restore writes a file of its own, and renames it to the next number, so that no WAL and no
-// reader can meet the wrong database. A database that a repair has replaced stays as `replaced-N.db`.
+// reader can meet the wrong database. A database that a repair has replaced stays as `replaced-N.db`. Any other is
+// first marked by an empty file `state-N.obsolete`, so that a start deletes what a crash has left of it.
 import { randomInt } from "node:crypto";
 import fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -15,6 +16,8 @@ import { createFile, FILE_SUFFIXES } from "../../sqlite_file/files.ts";
 
 const STATE = /^state-(\d+)\.db$/;
 const REPLACED = /^replaced-(\d+)\.db$/;
+const OBSOLETE = /^state-(\d+)\.obsolete$/;
+const KEPT = /^replaced-\d+\.db(-wal)?$|^corrupt-[\d-]+\.wal$/;
 /** A file with the size and modification time of the database at the last shutdown, which reveals edits since. */
 const NOTE = "closed";
 const TEMPORARY = /^temporary-\d+\.db(-wal|-shm|-journal)?$/;
@@ -30,6 +33,10 @@ function numbersIn(directory: string, pattern: RegExp): readonly number[] {
 
 function statePath(directory: string, number: number): string {
   return join(directory, `state-${number}.db`);
+}
+
+function markerOf(path: string): string {
+  return path.replace(/\.db$/, ".obsolete");
 }
 
 /** The path of the database in a directory that another process may be using. */
@@ -69,6 +76,7 @@ export class DatabaseFiles {
     this.unlock = lock.value;
     try {
       for (const name of fs.readdirSync(directory)) if (TEMPORARY.test(name)) fs.rmSync(join(directory, name));
+      this.#removeObsolete();
       const numbers = numbersIn(directory, STATE);
       this.#number = numbers.at(-1) ?? this.#nextNumber();
       // A crash has interrupted a restore, which may have been a repair.
@@ -97,6 +105,12 @@ export class DatabaseFiles {
 
   get hasReplaced(): boolean {
     return numbersIn(this.directory, REPLACED).length > 0;
+  }
+
+  /** The paths of the databases and WALs that were set aside for the operator. */
+  get kept(): readonly string[] {
+    const names = isMissing(this.directory) ? [] : fs.readdirSync(this.directory);
+    return names.filter((name) => KEPT.test(name)).sort().map((name) => join(this.directory, name));
   }
 
   /** Call after closing the database. Without the note, the next start waits until its peers confirm its rows. */
@@ -128,13 +142,35 @@ export class DatabaseFiles {
     return kept;
   }
 
-  /** Replaces the closed database with a synced file. Returns the path of the old one, which `isKept` renames. */
+  /** Replaces the database with a synced file. Returns the path of the old one, which `isKept` renames, so it must be closed. */
   replaceWith(incoming: string, isKept: boolean): string {
     const old = this.#number;
+    if (!isKept) {
+      createFile(markerOf(this.path));
+      fsyncDirectory(this.directory);
+    }
     this.#number = this.#nextNumber();
     renameFile(incoming, this.path);
     fsyncDirectory(this.directory);
     return isKept ? this.#keep(old) : statePath(this.directory, old);
+  }
+
+  /** Durably deletes a database that `replaceWith` has not kept. */
+  async removeReplaced(path: string): Promise<void> {
+    await removeDatabase(path);
+    fsyncDirectory(this.directory);
+    fs.rmSync(markerOf(path), { force: true });
+  }
+
+  /** A marked database stays if the crash came before its successor. */
+  #removeObsolete(): void {
+    const newest = numbersIn(this.directory, STATE).at(-1) ?? 0;
+    for (const number of numbersIn(this.directory, OBSOLETE)) {
+      const path = statePath(this.directory, number);
+      if (number < newest) { for (const suffix of SUFFIXES) fs.rmSync(path + suffix, { force: true }); }
+      fsyncDirectory(this.directory);
+      fs.rmSync(markerOf(path));
+    }
   }
 
   get #fingerprint(): string {

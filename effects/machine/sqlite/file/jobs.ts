@@ -1,8 +1,9 @@
 // The work on a database file that may take long or waits for the disk: checkpoints, migrations, digests, copies and
 // reports. Each method of `Jobs` runs in a worker thread, on a connection of its own. The main thread calls them by
 // name through `thread.ts`.
+import fs from "node:fs";
 import { backup, type DatabaseSync } from "node:sqlite";
-import { fsyncFile } from "../../../base/platform/fsync.ts";
+import { fsyncDescriptor, fsyncFile } from "../../../base/platform/fsync.ts";
 import { advanceGeneration, generationOf } from "../../sqlite_file/database_header.ts";
 import { type Hindrance, hindranceIn, Wal } from "../../sqlite_file/wal.ts";
 import type { Restored } from "../../state_machine.ts";
@@ -10,6 +11,7 @@ import { digestOfDatabase, type DigestScheme } from "../database/digest.ts";
 import { migrate, type Migration } from "../database/migrate.ts";
 import { execute, openMaintainer, openReader } from "../database/open.ts";
 import { deleteRecords, readStored, storePosition, storeRecords } from "../database/own_tables.ts";
+import { prepareScrub, zeroUnusedBytes } from "../database/scrub.ts";
 import { verifyIndexes, verifyPages } from "../database/verify.ts";
 import type { Connection } from "../sql/connection.ts";
 import type { SqlRow } from "../sql/values.ts";
@@ -102,8 +104,32 @@ export class Jobs {
     deleteRecords(connection);
     storeRecords(connection, records);
     connection.own("COMMIT").run();
-    // The file is renamed without its WAL.
-    if (connection.own("PRAGMA wal_checkpoint(TRUNCATE)").get()?.busy !== 0) {
+    this.#closeWithoutWal(path);
+  }
+
+  /** Removes the traces of deleted rows from a copy, checks the result, and makes it durable. */
+  scrub(path: string, erasure: number): void {
+    const roots = prepareScrub(this.#writer(path, WRITE_BUSY_MS).database, erasure);
+    this.#closeWithoutWal(path);
+    const file = fs.openSync(path, "r+");
+    try {
+      zeroUnusedBytes({
+        read(into, at) {
+          if (fs.readSync(file, into, 0, into.length, at) < into.length) throw new Error(`${path} is truncated`);
+        },
+        write: (bytes, at) => fs.writeSync(file, bytes, 0, bytes.length, at),
+      }, roots);
+      fsyncDescriptor(file);
+    } finally {
+      fs.closeSync(file);
+    }
+    verifyPages(this.#writer(path, WRITE_BUSY_MS).database);
+    this.close();
+  }
+
+  /** For a file that is renamed or read without its WAL. */
+  #closeWithoutWal(path: string): void {
+    if (this.#pinned.own("PRAGMA wal_checkpoint(TRUNCATE)").get()?.busy !== 0) {
       throw new Error(`another program has opened ${path}`);
     }
     this.close();
@@ -127,7 +153,7 @@ export class Jobs {
     return { digest: digestOfDatabase(database, { isAborted, mismatches, scheme }), mismatches };
   }
 
-  /** Copies the pages, so every rowid stays. It ends the transaction, and then checks the copy, which no peer must get damaged. */
+  /** Copies the pages, so every rowid stays, and ends the transaction. */
   async copy(to: string): Promise<void> {
     const progress = (): void => {
       this.#checkAborted();
@@ -135,7 +161,11 @@ export class Jobs {
     };
     await backup(this.#pinned.database, to, { rate: PAGES_PER_COPY_STEP, progress });
     this.close();
-    verifyPages(this.#writer(to, WRITE_BUSY_MS).database);
+  }
+
+  /** Throws a `StateCorruption` if a page of a copy is malformed. */
+  verify(path: string): void {
+    verifyPages(this.#writer(path, WRITE_BUSY_MS).database);
   }
 
   beginReport({ text, values }: Report, time: number): void {

@@ -303,6 +303,11 @@ export class Writer {
     await this.#committed(() => backup(this.connection.database, path));
   }
 
+  /** Resolves when the tasks that are queued now have run. */
+  async drained(): Promise<void> {
+    await this.#lastTask;
+  }
+
   /** Never rejects: the log or a snapshot still has whatever the database lacks. */
   close(): Promise<void> {
     return this.#closing ??= this.#enqueue(async () => {

@@ -10,7 +10,7 @@ export type TokenSource = string | { readonly file: string } | { readonly env: s
 
 /**
  * Configures the HTTP server for a node's probes, metrics and status page, and for the commands `status`, `doctor`,
- * `backup`, `members` and `release`.
+ * `backup`, `members`, `release` and `erase`.
  *
  * @category Running a node
  */
@@ -24,8 +24,8 @@ export interface MonitorOptions {
   /** A second token, which allows neither a backup nor a change. It needs `token`. Default: none. */
   readonly readToken?: TokenSource;
   /**
-   * Lets the commands `members` and `release` change the cluster. Like a backup, they need `token` if there is one, and `tls`
-   * if they come from another machine. Default: false.
+   * Lets the commands `members`, `release` and `erase` change the cluster. Like a backup, they need `token` if there is one,
+   * and `tls` if they come from another machine. Default: false.
    */
   readonly admin?: boolean;
   /** Serves other machines without `token`, and allows them backups and changes without `tls`. Default: false. */

@@ -389,6 +389,12 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   /** Takes an online backup that contains every write acknowledged before the call. The caller must close the file. */
   backup(options?: RequestOptions): Promise<Either<ReadError, SnapshotFile>>;
   /**
+   * Removes what earlier commands have deleted from the log, the snapshots, the stored replies and the database of every
+   * member. Resolves when each member has finished or cannot be reached, or after `timeoutMs`, whose default is an hour.
+   * Check `unfinished` and `copies` in the result.
+   */
+  erase(options?: Omit<RequestOptions, "idempotencyKey">): Promise<Either<ProposeError, Erasure>>;
+  /**
    * Starts replacing this node's state with that of the member `donor`, after replicas were reported to differ. Resolves
    * when the repair has started; `status().integrity` shows when it is done. The replaced state is kept on disk.
    */
@@ -400,6 +406,20 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   }): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */
   readonly stopped: Promise<StopReason>;
+}
+
+/**
+ * The result of {@linkcode RaftNode.erase}. If both lists are empty, only your backups and former members have the data.
+ *
+ * @category Running a node
+ */
+export interface Erasure {
+  /** The erasure covers what was deleted before this log index. */
+  readonly index: number;
+  /** The members that may still have the data, with a sentence for people. Each continues without another call. */
+  readonly unfinished: readonly { readonly member: NodeId; readonly reason: string }[];
+  /** The places that may still have a copy and that no erasure changes, such as an archive or a file that a repair has kept. */
+  readonly copies: readonly { readonly member: NodeId; readonly place: string }[];
 }
 
 /** A node's client-facing addresses by protocol name, such as `resp` or `http`. */

@@ -70,6 +70,15 @@ export class Confirmation {
     return await this.#commitEmptyEntry(term, deadline, signal);
   }
 
+  /** Has the leader, which may be this node, commit an empty entry. Resolves with whether it has. */
+  async requestEntry(): Promise<boolean> {
+    const { clock, engine: { node: { id, lead } }, settings, signal } = this.#parts;
+    if (O.isNone(lead)) return false;
+    const deadline = clock.now() + settings.requestTimeoutMs;
+    return await (lead.value === id ? this.commitEntry(deadline, signal) : this.#ask(lead.value, deadline, signal)) ===
+      null;
+  }
+
   /** Call between apply batches. */
   applied(index: number): void {
     this.#appliedIndex = index;

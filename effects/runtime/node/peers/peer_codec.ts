@@ -35,6 +35,7 @@ const OPCODES = {
   IgnoreLeader: 15,
   Move: 16,
   Question: 17,
+  Erasure: 24,
 } as const;
 
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */
@@ -102,6 +103,7 @@ function writeFields(writer: Writer, request: PeerRequest): void {
       writeClients(writer, request.addresses);
       break;
     case "Date":
+    case "Erasure":
     case "Probe":
     case "ResetTime":
       break;
@@ -151,6 +153,8 @@ function readRequest(reader: Reader): PeerRequest {
       return { type: "Profile", profile: reader.string() };
     case OPCODES.Clients:
       return { type: "Clients", id: reader.varint(), addresses: readClients(reader) };
+    case OPCODES.Erasure:
+      return { type: "Erasure" };
     case OPCODES.Probe:
       return { type: "Probe" };
     case OPCODES.ResetTime:

@@ -3,6 +3,7 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
+import type { MemberErasure } from "../../../../core/erasure/members.ts";
 import type { Tagged } from "../../../../core/message.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { ClientAddresses, MemberChanges, WhyRejected } from "../contract/raft_node.ts";
@@ -99,7 +100,11 @@ export interface QuestionRequest extends Tagged<"Question"> {
   readonly question: Bytes;
 }
 
+/** Asks any node how far it has erased its files. */
+export type ErasureRequest = Tagged<"Erasure">;
+
 export type PeerRequest =
+  | ErasureRequest
   | QuestionRequest
   | ProposeRequest
   | ReadRequest
@@ -139,6 +144,7 @@ export interface PeerResponses {
   readonly Clients: null;
   readonly Profile: null;
   readonly Question: Bytes;
+  readonly Erasure: MemberErasure;
 }
 
 /** The response to a request of type `T`, or why the request was rejected. */

@@ -2,11 +2,15 @@
 // whose meaning depends on the request, and for a probe a report.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as t from "io-ts";
 import { type Bytes, type EntryId, NO_BYTES } from "../../../../core/entry.ts";
+import type { MemberErasure } from "../../../../core/erasure/members.ts";
 import { Enumeration } from "../../../wire/enumeration.ts";
 import { REJECT_REASON_CODES } from "../../../wire/names.ts";
+import { WireError } from "../../../wire/wire_error.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { WhyRejected } from "../contract/raft_node.ts";
+import { NATURAL, parseJson } from "../state/record_codec.ts";
 import type { PeerRequest, PeerResponses, PeerResult, ProbeResponse, ReadPoint } from "./peer_requests.ts";
 import { type ProbeReport, readProbeReport, writeProbeReport } from "./probe_report.ts";
 import { decodeWith, WRITER } from "./peer_codec.ts";
@@ -38,6 +42,26 @@ const PROBED: ResponseCodec<ProbeResponse> = {
   decode: ([date, durableIndex, report]) => ({ date, durableIndex, ...report && { report } }),
 };
 
+const MEMBER_ERASURE: t.Type<MemberErasure, unknown> = t.type({
+  erased: NATURAL,
+  phase: t.keyof({ Idle: null, Waiting: null, Working: null }),
+  last: NATURAL,
+  obstacle: t.union([t.string, t.null]),
+  copies: t.readonlyArray(t.string),
+});
+/** Its answer is JSON. */
+const ERASURE: ResponseCodec<MemberErasure> = {
+  encode(report) {
+    const answer = new TextEncoder().encode(JSON.stringify(report));
+    return [answer.length, 0, undefined, answer];
+  },
+  decode([, , , answer]) {
+    const report = parseJson(MEMBER_ERASURE, new TextDecoder().decode(answer));
+    if (report === undefined) throw new WireError("a malformed report of an erasure");
+    return report;
+  },
+};
+
 const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<PeerResponses[T]> } = {
   Propose: POSITION,
   ReadPoint: READ_POINT,
@@ -53,6 +77,7 @@ const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<Peer
   ResetTime: POSITION,
   Clients: NOTHING,
   Profile: NOTHING,
+  Erasure: ERASURE,
   Question: {
     encode: (answer) => [answer.length, 0, undefined, answer],
     decode: ([, , , answer = NO_BYTES]) => answer,
@@ -102,7 +127,7 @@ export function decodeResponse<T extends PeerRequest["type"]>(type: T, bytes: By
     const first = reader.varint();
     const second = reader.varint();
     if (type === "SpeedTest") reader.raw(first);
-    const answer = type === "Question" ? reader.raw(first).slice() : undefined;
+    const answer = type === "Question" || type === "Erasure" ? reader.raw(first).slice() : undefined;
     return E.right(
       RESPONSE_CODECS[type].decode([first, second, reader.rest > 0 ? readProbeReport(reader) : undefined, answer]),
     );

@@ -220,6 +220,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
         return verdict;
       case "Opened":
       case "Closed":
+      case "Erasing":
       case "SessionExpired":
       case "TooManyKeys":
       case "KeyReused":
@@ -294,6 +295,7 @@ export type EntryOutcome<Reply> =
   | { readonly type: "ReplyUnreadable"; readonly message: string }
   | { readonly type: "Opened"; readonly session: number }
   | { readonly type: "Closed" }
+  | { readonly type: "Erasing"; readonly index: number }
   | { readonly type: "SessionExpired" }
   | { readonly type: "TooManyKeys" }
   | { readonly type: "KeyReused" }

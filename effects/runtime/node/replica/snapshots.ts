@@ -133,6 +133,21 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     if (durability.durable() >= index || await durability.sync() >= index) await storage.dropSnapshots?.(index);
   }
 
+  /** Deletes the files up to `index`, through which the log must be compacted. Returns false while one may be in use. */
+  async removeThrough(index: number): Promise<boolean> {
+    const { applier, engine, machine, storage } = this.#parts;
+    if (this.isMaking || applier.isRestoring || [...this.sender.sending.values()].some((at) => at.index <= index)) {
+      return false;
+    }
+    if (machine.durability !== undefined) {
+      if (this.storedIndex <= index) this.#latest = O.none;
+      this.compactedTo(engine.node.log.snapshot.index);
+      await storage.dropSnapshots?.(index);
+    }
+    this.#removeOthers();
+    return true;
+  }
+
   /** Call when the node stops. */
   close(): void {
     this.#streams.closeAll();

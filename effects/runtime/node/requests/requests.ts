@@ -113,6 +113,7 @@ export class Requests {
         return E.left(this.rejected("InvalidRequest", "The leader cannot read the command."));
       case "Opened":
       case "Closed":
+      case "Erasing":
       case "Reconfigured":
         return E.left({ type: "Unknown", message: "The entry holds no command." });
     }

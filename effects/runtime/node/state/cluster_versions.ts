@@ -47,6 +47,8 @@ export const FEATURE_VERSIONS = {
   risingFenceBase: 11,
   /** The request `Question`. A peer that supports this version gets it in any cluster. */
   questions: 11,
+  /** The entry that asks for an erasure, its system record, and the request `Erasure`. */
+  erasure: 11,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */

@@ -56,6 +56,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly trial?: { readonly start: number; readonly fingerprint: string };
   /** The latest switch of the machine's version that this node has applied. */
   readonly lastSwitch?: { readonly to: number; readonly index: number };
+  /** The files have nothing that was deleted up to this index (`erasure/eraser.ts`). */
+  readonly erased?: number;
   /** The absolute path of the backup from which this directory was restored. */
   readonly backupPath?: string;
   /** Set while the state of a machine without marks may be wrong. With `donors`, those have outvoted it. */
@@ -114,6 +116,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
   }),
   t.partial({
     backupPath: t.string,
+    erased: NATURAL,
     lastSwitch: t.type({ to: NATURAL, index: NATURAL }),
     trial: t.type({ start: NATURAL, fingerprint: t.string }),
     marks: t.unknown,

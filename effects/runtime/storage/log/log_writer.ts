@@ -48,6 +48,10 @@ export class LogWriter implements LogAtRotation {
     return this.#metadata.position.last.index;
   }
 
+  get hasObsoleteSegment(): boolean {
+    return this.#segments.hasObsolete(this.#metadata.position.compacted.index);
+  }
+
   identify(identity: Identity): void {
     this.#metadata.identity(identity);
     writeIdentityPart(this.#writer, identity);

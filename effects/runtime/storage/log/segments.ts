@@ -135,6 +135,33 @@ export class Segments {
     return this.#chain;
   }
 
+  /** The number of the current segment. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  /** Whether the switch from this segment to the next is durable. */
+  isClosed(sequence: number): boolean {
+    return this.#sequence > sequence + (this.#previous === null ? 0 : 1);
+  }
+
+  /** The index whose compaction makes all closed segments obsolete. */
+  get lastClosedIndex(): number {
+    return this.#closed.lastIndex;
+  }
+
+  hasObsolete(index: number): boolean {
+    return this.#closed.hasObsolete(index);
+  }
+
+  /** Preallocates a slice of the next segment. Once that is complete, the segment `sequence` counts as full. */
+  endEarly(sequence: number): Promise<void> {
+    if (this.#sequence > sequence) return Promise.resolve();
+    const next = this.#preallocate(1);
+    if (next.isReady) this.#limit = Math.min(this.#limit, this.#end);
+    return next.settle();
+  }
+
   /** The files of the earlier segments that the log still needs. */
   get closedNames(): readonly string[] {
     return this.#closed.names;
@@ -308,13 +335,21 @@ export class Segments {
     if (this.#end < half) return;
     // Without its directory, the node must keep running, so the current segment grows instead.
     if (this.#next === null && this.isUnlinked) return;
-    const sequence = this.#sequence + 1;
     try {
-      this.#next ??= new NextSegment(this.#folder, this.#health, sequence, this.#sizeOfNext());
-      this.#next.advance((this.#end - half) / (half / 2));
+      this.#preallocate((this.#end - half) / (half / 2));
     } catch (error) {
-      if (!isDiskFull(error)) throw error;
-      this.#next?.release(); // A partial file is useless, and the next append tries again.
+      if (!isDiskFull(error)) throw error; // The next append tries again.
+    }
+  }
+
+  #preallocate(share: number): NextSegment {
+    try {
+      this.#next ??= new NextSegment(this.#folder, this.#health, this.#sequence + 1, this.#sizeOfNext());
+      this.#next.advance(share);
+      return this.#next;
+    } catch (error) {
+      if (isDiskFull(error)) this.#next?.release(); // A partial file is useless.
+      throw error;
     }
   }
 }
@@ -365,6 +400,10 @@ class ClosedSegments {
 
   get count(): number {
     return this.#segments.length;
+  }
+
+  get lastIndex(): number {
+    return Math.max(0, ...this.#segments.map(({ last }) => last));
   }
 
   get names(): readonly string[] {

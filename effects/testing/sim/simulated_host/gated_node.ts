@@ -31,6 +31,7 @@ export function gatedNode<Command, Reply, Query, Answer>(
     release: (options) => passed(() => node.release(options)),
     compact: () => passed(() => node.compact()),
     backup: (options) => passed(() => node.backup(options)),
+    erase: (options) => passed(() => node.erase(options)),
     repairFrom: node.repairFrom?.bind(node),
     close: (options) => node.close(options),
   };

@@ -240,6 +240,7 @@ function nodeOf(host: Host, cluster: FakeCluster): Node {
     now: unused,
     resetTime: unused,
     release: unused,
+    erase: unused,
     status: unused,
     events: unused,
     watch: unused,
