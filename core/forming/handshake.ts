@@ -5,6 +5,7 @@
 //   ones.
 import type { NodeId } from "../entry.ts";
 import type { FinalTrial, TrialResult } from "../releases/switching.ts";
+import type { RunawayDeclaration } from "../runaways/verdict.ts";
 import type { Incarnation } from "./addresses.ts";
 import type { Roster } from "./probe.ts";
 
@@ -61,6 +62,8 @@ export interface Profile {
   readonly hasMarks?: boolean;
   /** Sent only if the state machine has versions. */
   readonly machine?: MachineDeclaration;
+  /** Sent only if it names a command. */
+  readonly runaways?: RunawayDeclaration;
 }
 
 /** What any future leader must know from an ephemeral member to choose the voters. */

@@ -36,6 +36,8 @@ export interface ManagedMachine {
   copy<A>(value: A): A;
   /** Present if a majority must confirm each result. The replies of such a machine are not compared. */
   readonly rows?: HashedRows;
+  /** The index of the command that has hung or crashed the earlier processes of this node, or 0. */
+  readonly stuckAt?: number;
   /** Whether the nodes should compare their digests now, as after loading a snapshot. True once for each cause. */
   wantsComparison?(): boolean;
   /** Whether another program has written to the state since the last call. */
@@ -189,6 +191,8 @@ export interface ManagingNode {
   hasSqlEditions(): boolean;
   /** Whether the cluster confirms results, as of the applied index. */
   hashesRows(): boolean;
+  /** Whether the command at this index of the running batch must fail without being run. */
+  isAbandoned(index: number): boolean;
   /** Whether the replay after a start has yet to reproduce what the node had computed before. */
   isCheckingReplay(): boolean;
   /** Call before a long read. Call the result after it, to wait until a majority has confirmed what was read. */

@@ -51,6 +51,7 @@ import "../core/properties/peer_messages_test.ts";
 import "../core/properties/progress_test.ts";
 import "../core/quorum_test.ts";
 import "../core/releases/releases_test.ts";
+import "../core/runaways/runaways_test.ts";
 import "../core/scripts_test.ts";
 import "../core/stale_leader_test.ts";
 import "../core/start_test.ts";

@@ -127,6 +127,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
       hashOf: (position) => replica.rowHashes[position],
       abandon: (error) => void (store.connection.failure ??= error),
     },
+    stuckAt: store.note?.stuckAt,
     wantsComparison: () => store.wantsComparison(),
     wasEdited: () => store.wasEdited(),
     scrubber: store,

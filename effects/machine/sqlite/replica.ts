@@ -4,7 +4,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { orNull } from "../../base/or_null.ts";
 import type { Codec } from "../codec.ts";
-import { isFailedCommand } from "../failed_command.ts";
+import { FailedCommand, isFailedCommand } from "../failed_command.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { MachineVersions, ManagingNode, SqlSwitch, SwitchEntry, UnconfirmedRead } from "../managed.ts";
 import type { Batch, Restored } from "../state_machine.ts";
@@ -12,13 +12,19 @@ import { isNewCommand } from "../versions/new_commands.ts";
 import { applyCommand, type Chain } from "./chain.ts";
 import { hashScripts } from "./database/digest.ts";
 import { describeEditedMigrations } from "./database/edited_migrations.ts";
+import type { Position } from "./database/own_tables.ts";
 import { MemoryStore } from "./memory_store.ts";
 import type { Connection } from "./sql/connection.ts";
 import { type Edition, FIRST_EDITION, LATEST_EDITION, loggedEdition } from "./sql/edition.ts";
-import { SqlError } from "./sql/errors.ts";
+import { isExhaustion, SqlError } from "./sql/errors.ts";
 import type { SqlRow } from "./sql/values.ts";
 import type { Report, Store } from "./store.ts";
 import * as E from "fp-ts/lib/Either.js";
+
+const ABANDONED = new FailedCommand(
+  "TIMED_OUT",
+  "The command has hung or crashed the nodes, so it has changed nothing.",
+);
 
 export class SqlReplica implements MachineVersions {
   readonly all: readonly number[];
@@ -181,16 +187,34 @@ export class SqlReplica implements MachineVersions {
     const replies: unknown[] = [];
     this.rowHashes = [];
     if (commands.length > 0 && this.#node?.hashesRows()) connection.hashRows();
+    const indexAt = (position: number): number => indexes?.[position] ?? index;
+    const note = commands.length > 0 ? this.store.note : undefined;
+    note?.beginBatch(indexAt(0), index);
     for (let i = 0; i < commands.length; i++) {
       if (i > 0) yield;
       this.#changed();
-      replies.push(
-        applyCommand(connection, this.#chain.get(this.inForce), commands[i], { index: indexes?.[i] ?? index, time }),
-      );
+      replies.push(this.#run(commands[i], { index: indexAt(i), time }));
       this.rowHashes.push(connection.changed.save());
     }
+    note?.endBatch();
     this.store.applied({ index, time }, () => records(replies));
     return replies;
+  }
+
+  #run(command: unknown, context: Position): unknown {
+    const { connection, note } = this.store;
+    const { index } = context;
+    note?.beginCommand(index);
+    try {
+      const reply = this.#node?.isAbandoned(index)
+        ? ABANDONED
+        : applyCommand(connection, this.#chain.get(this.inForce), command, context);
+      note?.endCommand(index);
+      return reply;
+    } catch (error) {
+      note?.interrupt(isExhaustion(error) ? "crash" : "failure");
+      throw error;
+    }
   }
 
   #changed(): void {

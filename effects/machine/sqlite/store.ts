@@ -7,6 +7,7 @@ import type { SystemRecord } from "../system_record.ts";
 import type { DigestScheme } from "./database/digest.ts";
 import type { Migration } from "./database/migrate.ts";
 import type { Position } from "./database/own_tables.ts";
+import type { RunningNote } from "./file/running_note.ts";
 import type { Connection } from "./sql/connection.ts";
 import type { SqlRow } from "./sql/values.ts";
 
@@ -22,6 +23,8 @@ export interface Store extends Scrubber {
   /** The version of the schema, or 0 before the first migration. */
   readonly version: number;
   readonly durability?: Durability;
+  /** Absent if the database does not outlast the process. */
+  readonly note?: RunningNote;
   /** Whether the disk is so full that each command needs a batch of its own. */
   readonly isTight: boolean;
   attach(node: ManagingNode): void;

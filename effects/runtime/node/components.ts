@@ -30,6 +30,7 @@ import { Eraser } from "./erasure/eraser.ts";
 import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { ResultGate } from "./replica/result_gate.ts";
+import { Runaways } from "./replica/runaways.ts";
 import { type Marks, startMarks } from "./replica/marks.ts";
 import { Questions } from "./peers/questions.ts";
 import { Releases } from "./releases/releases.ts";
@@ -109,6 +110,8 @@ export class NodeComponents<Command, Reply, Query, Answer> {
   readonly marks: Marks | null;
   readonly compaction: Compaction<Command, Reply, Query, Answer>;
   readonly integrity: Integrity;
+  /** Null unless a majority confirms the machine's results. */
+  readonly runaways: Runaways | null;
   readonly time: ClusterClock;
   readonly stamping: Stamping;
   readonly expiry: ExpiryBarrier;
@@ -189,6 +192,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       hashesStoredValues: () => supports(system.cluster.version, "storedDigests"),
       hasSqlEditions: () => supports(system.cluster.version, "sqlRules"),
       hashesRows: () => supports(system.cluster.version, "confirmedResults"),
+      isAbandoned: (index) => system.runaways.has(index),
       isCheckingReplay: () => applier.isChecking,
       followState: () => gate.follow(),
       presentTime: () => this.time.best(),
@@ -247,6 +251,11 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       protocols: () => Object.keys(this.clients.about(identity.id).clients ?? {}),
     });
     this.integrity = integrity;
+    const { results } = integrity;
+    const stuckAt = managed?.stuckAt ?? 0;
+    this.runaways = results &&
+      new Runaways({ ...context, applier, cluster, stuckAt, confirmer: () => results.confirmer });
+    applier.runaways = this.runaways;
 
     // Log time.
     const time = new ClusterClock({ ...context, probes });

@@ -349,6 +349,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
       parts.integrity.tick();
       parts.archive?.tick();
       parts.eraser.tick();
+      parts.runaways?.tick();
 
       // These follow changes of members and connections, so a node at rest checks them only when it probes its peers.
       if (isActive || this.node.configuration.learners.length > 0) {

@@ -280,6 +280,7 @@ Deno.test("a snapshot that pauses holds the node's batches back, and has the sta
       presentTime: () => 0,
       hashesStoredValues: () => true,
       hashesRows: () => true,
+      isAbandoned: () => false,
       isCheckingReplay: () => false,
       followState: () => () => Promise.resolve(E.right(undefined)),
       warn: () => {},

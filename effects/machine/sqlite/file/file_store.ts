@@ -20,6 +20,7 @@ import { digestSchemeOf, type Report, type Store } from "../store.ts";
 import { DatabaseFiles, removeDatabase } from "./files.ts";
 import { Readers } from "./readers.ts";
 import { Reports } from "./reports.ts";
+import type { RunningNote } from "./running_note.ts";
 import { readChunks, writeChunks } from "./snapshot_files.ts";
 import { Thread } from "./thread.ts";
 import { SharedTransaction } from "./transaction.ts";
@@ -92,6 +93,10 @@ export class FileStore implements Store {
 
   get version(): number {
     return this.#writer.transaction.version;
+  }
+
+  get note(): RunningNote {
+    return this.#files.running;
   }
 
   get isTight(): boolean {

@@ -13,6 +13,7 @@ import { volumeSpace } from "../../../base/disk/volume.ts";
 import { fsyncDirectory, renameFile } from "../../../base/platform/fsync.ts";
 import { Problem } from "../../../base/problem.ts";
 import { createFile, FILE_SUFFIXES } from "../../sqlite_file/files.ts";
+import { RunningNote } from "./running_note.ts";
 
 const STATE = /^state-(\d+)\.db$/;
 const REPLACED = /^replaced-(\d+)\.db$/;
@@ -59,6 +60,7 @@ export async function removeDatabase(path: string): Promise<void> {
 export class DatabaseFiles {
   readonly directory: string;
   readonly unlock: () => void;
+  readonly running: RunningNote;
   /** Whether another program may have written to the database while no node had it open. */
   readonly wasTouched: boolean;
   #number: number;
@@ -73,7 +75,11 @@ export class DatabaseFiles {
     if (O.isNone(lock)) {
       throw new Problem(`Cannot open the database in ${given}: it is open already. Stop the node that uses it.`);
     }
-    this.unlock = lock.value;
+    this.running = new RunningNote(join(directory, "running"));
+    this.unlock = () => {
+      this.running.close();
+      lock.value();
+    };
     try {
       for (const name of fs.readdirSync(directory)) if (TEMPORARY.test(name)) fs.rmSync(join(directory, name));
       this.#removeObsolete();

@@ -16,6 +16,7 @@ import { verifyIndexes, verifyPages } from "../database/verify.ts";
 import type { Connection } from "../sql/connection.ts";
 import type { SqlRow } from "../sql/values.ts";
 import type { Report } from "../store.ts";
+import { startWatchdog, type Watched } from "./running_note.ts";
 
 /** A copy is synced in steps, because one large fsync would delay those of the Raft log. */
 const PAGES_PER_COPY_STEP = 4096;
@@ -43,8 +44,14 @@ export class Jobs {
   #aborted: Int32Array | null = null;
   /** The rows of a report that the main thread has yet to get, the last one first. */
   #rows: SqlRow[] = [];
+  #stopWatchdog = (): void => {};
 
   // ---- The jobs of a writer ----
+
+  /** Watches for a command that blocks the main thread, until the worker ends. */
+  watch(watched: Watched): void {
+    this.#stopWatchdog = startWatchdog(watched);
+  }
 
   /** Copies the commits so far from the WAL into the database, while the writer continues. */
   checkpoint(path: string): void {
@@ -184,6 +191,11 @@ export class Jobs {
       for (const value of Object.values(row)) weight += VALUE_WEIGHT + (Object(value).length ?? 0);
     }
     return rows;
+  }
+
+  end(): void {
+    this.#stopWatchdog();
+    this.close();
   }
 
   close(): void {

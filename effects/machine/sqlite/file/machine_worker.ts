@@ -41,7 +41,7 @@ function serveAt(port: MessagePort): () => void {
   port.onmessage = ({ data }: MessageEvent<JobRequest>) => {
     last = last.then(async () => port.postMessage(await attempt(jobs, data)));
   };
-  return () => jobs.close();
+  return () => jobs.end();
 }
 
 async function attempt(jobs: Jobs, { name, parameters }: JobRequest): Promise<JobReply> {

@@ -42,6 +42,7 @@ export class Writer {
   /** The sync in progress, and the one that later callers share. */
   #sync: { readonly running: Promise<unknown>; next: Promise<number> | null } | null = null;
   #isMigrating = false;
+  #isWatched = false;
   #closing: Promise<void> | null = null;
   #sinceCommitMs = 0;
   /** How long the WAL has had changes, or null if it has none. */
@@ -85,6 +86,7 @@ export class Writer {
   /** Runs a batch in the shared transaction. It is synchronous unless it must wait, or outlasts its time slice. */
   write<A>(steps: Iterator<void, A>, attempt = 1): A | Promise<A> {
     const { transaction } = this;
+    if (!this.#isWatched) this.#startWatchdog();
     if (this.#taskCount > 0) return this.#lastTask.then(() => this.write(steps, attempt));
     if (this.pace.isTight) {
       if (this.#pinning !== null) return this.#pinning.then(() => this.write(steps, attempt));
@@ -97,6 +99,13 @@ export class Writer {
       transaction.noticeEdits();
     }
     return this.#runInSlices(steps);
+  }
+
+  /** As a task, it precedes the first batch, which could otherwise keep the worker from starting. */
+  #startWatchdog(): void {
+    this.#isWatched = true;
+    // The next checkpoint reports a worker that has failed.
+    this.#enqueue(() => this.#maintainer.run("watch", this.#files.running.watched)).catch(() => {});
   }
 
   #runInSlices<A>(steps: Iterator<void, A>): A | Promise<A> {

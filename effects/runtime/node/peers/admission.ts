@@ -17,6 +17,7 @@ import {
 } from "../../../../core/forming/admission.ts";
 import type { MachineDeclaration, Presence, Profile } from "../../../../core/forming/handshake.ts";
 import type { NodeEvent } from "../../../../core/forming/observation.ts";
+import type { RunawayDeclaration } from "../../../../core/runaways/verdict.ts";
 import { encodeRefusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
 import { isFormerMember } from "../state/cluster_record.ts";
@@ -74,6 +75,9 @@ export class PeerAdmission {
   machine: MachineDeclaration | undefined;
   /** Called when a connected peer has sent a new profile. */
   onProfileChanged = (): void => {};
+  /** What the admitted peers have last declared about runaway commands. It is usually empty. */
+  readonly peerRunaways = new Map<NodeId, RunawayDeclaration>();
+  #runaways: RunawayDeclaration | undefined;
   readonly #parts: PeerAdmissionParts;
   readonly #contacts = new Map<NodeId, Contact>();
   /** Members whose incarnation is written but not yet synced. */
@@ -85,7 +89,7 @@ export class PeerAdmission {
 
   constructor(parts: PeerAdmissionParts) {
     this.#parts = parts;
-    parts.network.track(this.#contacts, this.#refusedTokens);
+    parts.network.track(this.#contacts, this.#refusedTokens, this.peerRunaways);
     this.local = new LocalState(parts);
   }
 
@@ -158,11 +162,21 @@ export class PeerAdmission {
       ephemeralExpect,
       hasMarks: this.hasMarks || undefined,
       machine: this.machine,
+      runaways: this.#runaways,
       ...this.observer?.declarationTo(to),
     });
   }
 
+  /** Call at each tick. A declaration is sent until each peer has it, even if the node is at rest. */
+  declareRunaways(declaration: RunawayDeclaration | undefined): void {
+    const isRelevant = (declaration ?? this.#runaways) !== undefined;
+    this.#runaways = declaration;
+    if (isRelevant) this.sendProfiles();
+  }
+
   #noteDeclaration({ id, profile }: Peer): void {
+    if (profile?.runaways === undefined) this.peerRunaways.delete(id);
+    else this.peerRunaways.set(id, profile.runaways);
     this.observer?.peerChanged();
     this.#parts.network.setLeaving(id, profile?.presence?.isLeaving === true);
     if (profile?.presence ?? profile?.roster) {
@@ -250,7 +264,7 @@ export class PeerAdmission {
   sendProfiles(): void {
     const { isEmpty, isRecorded, metadata: { lineage, rolledBack } } = this.local;
     const common = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack} ` +
-      `${JSON.stringify(this.machine)}`;
+      JSON.stringify([this.machine, this.#runaways]);
     for (const [id, contact] of this.#contacts) {
       const summary = `${common} ${JSON.stringify(this.observer?.declarationTo(id))}`;
       if (contact.sentProfile !== summary) void this.#sendProfile(contact, summary);

@@ -7,6 +7,7 @@ import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../cor
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import type { FailedLoad } from "../../../../core/disk/snapshots.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
+import type { Verdict } from "../../../../core/runaways/verdict.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { type Clock, TimeSlice } from "../../../base/clock/clock.ts";
 import { beginAt, versionsFor } from "../../../machine/abilities.ts";
@@ -42,6 +43,14 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
   /** Indexes of entries to skip. If set, even if empty, entries are applied singly so that an error names its entry. */
   readonly skip?: readonly number[];
   readonly observer: ApplyObserver<Command, Reply>;
+}
+
+/** Decides about the commands that may hang or crash the process (docs/maintainers/runaways.md). */
+export interface RunawayVerdicts {
+  /** The lowest index above `index` that needs a verdict, or infinity. */
+  nextAfter(index: number): number;
+  /** Called once the entries before `index` are applied. After `Wait`, a later `flush` asks again. */
+  verdictAt(index: number): Verdict;
 }
 
 /** The applier, for a component that does not depend on the types of the state machine. */
@@ -142,6 +151,8 @@ export class Applier<Command, Reply, Query, Answer> {
   failedLoad: FailedLoad | null = null;
   /** An index at which a batch must end, because the state is hashed there. */
   batchEnd = 0;
+  /** Set before anything is applied, if the machine can give up on a command. */
+  runaways: RunawayVerdicts | null = null;
   /** How long the last `hold` has lasted. */
   lastHoldMs = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
@@ -356,8 +367,10 @@ export class Applier<Command, Reply, Query, Answer> {
         const step = this.#nextStep();
         if (step === null || this.isHeld) return;
         if (this.#slice.isOver) return this.#wait(this.#slice.pause());
+        const verdict = this.#verdictOn(step);
+        if (verdict === "Wait") return;
         this.#gate.close();
-        const pending = this.#gate.drained() ?? this.#process(step);
+        const pending = this.#gate.drained() ?? this.#process(step, verdict);
         if (pending !== null) return this.#wait(pending);
       }
     } catch (error) {
@@ -392,12 +405,18 @@ export class Applier<Command, Reply, Query, Answer> {
     return this.#snapshot?.index === this.dequeued ? this.#snapshot : this.#queue.first;
   }
 
+  /** The entries that a repair snapshot covers are not run, and `recover --skip-entry` leaves an empty one. */
+  #verdictOn({ data, index }: Snapshot | Entry): Verdict {
+    const isDoubtful = this.#snapshot === null && data.length > 0 && this.runaways?.nextAfter(index - 1) === index;
+    return isDoubtful ? this.runaways?.verdictAt(index) ?? "Run" : "Run";
+  }
+
   /** Returns null if the step completed synchronously. */
-  #process(step: Snapshot | Entry): Promise<void> | null {
+  #process(step: Snapshot | Entry, verdict: Verdict): Promise<void> | null {
     if ("configuration" in step) return this.#restoreFrom(step);
     if (this.#snapshot === null && !isConfChange(step)) {
       this.#announceTime(step);
-      if (!this.isHeld) return this.#apply(this.#nextBatch());
+      if (!this.isHeld) return this.#apply(this.#nextBatch(step.index, verdict === "Abandon"));
       // The observer has begun to hash the state in slices, and queries may continue meanwhile.
       this.#advance(this.#index);
       return null;
@@ -436,13 +455,16 @@ export class Applier<Command, Reply, Query, Answer> {
     if (time > this.#time) this.#parts.observer.timeAdvancing?.(this.#time, time);
   }
 
-  #nextBatch(): ApplyBatch<Command, Reply> {
+  /** An entry that needs a verdict begins a batch. */
+  #nextBatch(first: number, abandonsFirst: boolean): ApplyBatch<Command, Reply> {
     const { abilities, skip, system } = this.#parts;
     const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip, abilities.machine.managed?.rows);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
+    const doubtful = this.runaways?.nextAfter(first) ?? Infinity;
     for (let entry = this.#queue.first; entry !== null; entry = this.#queue.first) {
-      if (isConfChange(entry) || !batch.takes(entry)) break;
+      if (isConfChange(entry) || !batch.takes(entry) || entry.index === doubtful) break;
       batch.add(entry);
+      if (abandonsFirst && entry.index === first) batch.abandonLast();
       this.#queue.removeFirst();
       if (batch.size >= maxEntries || batch.bytes >= MAX_BATCH_BYTES || this.#mustEnd(batch)) break;
     }

@@ -18,6 +18,7 @@ import { MachineMisuse } from "../../../machine/machine_misuse.ts";
 import { type Batch, type Codec, StateCorruption } from "../../../machine/state_machine.ts";
 import type { HashedRows } from "../../../machine/managed.ts";
 import { supports } from "../state/cluster_versions.ts";
+import { ABANDONED_HASH } from "../state/runaway_record.ts";
 import type { SystemState } from "../state/system_state.ts";
 
 /** How to determine an entry's outcome once the batch has been applied. */
@@ -123,6 +124,11 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     const plan = data.length === 0 || this.#skip.includes(entry.index) ? NOTHING : this.#plan(entry, data);
     this.#plans.push(plan);
     if (plan.type !== "Reply" && data.length > 0) this.#unchanged.push(entry.index);
+  }
+
+  /** Makes the machine fail the command of the last entry, if it has one, without running it. */
+  abandonLast(): void {
+    if (this.#indexes.at(-1) === this.index) this.#system.runaways.add(this.index);
   }
 
   /** An arrow function, so that state machines can destructure it from the batch. */
@@ -234,7 +240,10 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     if (this.#replies !== null) return;
     this.#replies = replies;
     const rows = this.#rows;
-    if (rows !== undefined) this.#indexes.forEach((index, at) => this.#system.results.add(index, rows.hashOf(at)));
+    const { results, runaways } = this.#system;
+    if (rows !== undefined) {
+      this.#indexes.forEach((index, at) => results.add(index, runaways.has(index) ? ABANDONED_HASH : rows.hashOf(at)));
+    }
     for (const { kept, position } of this.#kept) kept.reply = this.#encoded(replies[position]);
   }
 

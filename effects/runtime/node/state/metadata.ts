@@ -58,6 +58,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly lastSwitch?: { readonly to: number; readonly index: number };
   /** The files have nothing that was deleted up to this index (`erasure/eraser.ts`). */
   readonly erased?: number;
+  /** The log indexes of the commands on which this node has given up (see `runaways.ts`). */
+  readonly abandoned?: readonly number[];
   /** The absolute path of the backup from which this directory was restored. */
   readonly backupPath?: string;
   /** Set while the state of a machine without marks may be wrong. With `donors`, those have outvoted it. */
@@ -115,6 +117,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
     ])),
   }),
   t.partial({
+    abandoned: t.readonlyArray(NATURAL),
     backupPath: t.string,
     erased: NATURAL,
     lastSwitch: t.type({ to: NATURAL, index: NATURAL }),

@@ -49,7 +49,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
   }),
   t.partial({ ephemeralExpect: NATURAL }),
   t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasMarks: t.boolean }),
-  t.partial({ machine: MACHINE }),
+  t.partial({ machine: MACHINE, runaways: t.type({ stuck: IDS, failed: IDS, finished: IDS }) }),
 ]);
 
 /** Decodes a peer's profile. Returns undefined if it is malformed. */

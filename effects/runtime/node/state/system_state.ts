@@ -13,6 +13,7 @@ import { Writer } from "../../../wire/writer.ts";
 import { type ClusterRecord, EMPTY_RECORD, type RecordUpdate, updateRecord } from "./cluster_record.ts";
 import { readUpdate, writeUpdate } from "./record_codec.ts";
 import { Results } from "./results.ts";
+import { RunawayRecord } from "./runaway_record.ts";
 
 /** The system state as of the last applied entry. */
 export class SystemState {
@@ -23,6 +24,7 @@ export class SystemState {
   readonly time = new LogTime();
   readonly sessions: Sessions;
   readonly results = new Results();
+  readonly runaways = new RunawayRecord();
   #membersChanged = false;
 
   constructor(limits?: Partial<SessionLimits>) {
@@ -46,7 +48,12 @@ export class SystemState {
 
   /** Returns the records that changed since the last call. */
   changes(): readonly SystemRecord[] {
-    const changes = [...this.time.changes(), ...this.sessions.changes(), ...this.results.changes()];
+    const changes = [
+      ...this.time.changes(),
+      ...this.sessions.changes(),
+      ...this.results.changes(),
+      ...this.runaways.changes(),
+    ];
     if (!this.#membersChanged) return changes;
     this.#membersChanged = false;
     return [...changes, this.#members()];
@@ -58,6 +65,7 @@ export class SystemState {
     this.time.forgetChanges();
     this.sessions.forgetChanges();
     this.results.forgetChanges();
+    this.runaways.forgetChanges();
   }
 
   records(): readonly SystemRecord[] {
@@ -66,7 +74,10 @@ export class SystemState {
 
   /** A point-in-time copy of all records. Session records can be numerous, so they are encoded lazily. */
   copy(): Iterable<SystemRecord> {
-    return inOrder([this.#members(), ...this.time.records(), ...this.results.records()], this.sessions.copy());
+    return inOrder(
+      [this.#members(), ...this.time.records(), ...this.results.records(), ...this.runaways.records()],
+      this.sessions.copy(),
+    );
   }
 
   /** Replaces the whole state. */
@@ -74,6 +85,7 @@ export class SystemState {
     this.time.restore(records);
     this.sessions.restore(records);
     this.results.restore(records);
+    this.runaways.restore(records);
     this.cluster = EMPTY_RECORD;
     const members = records.find(({ key }) => key === "members");
     if (members === undefined || members.value === null) return;
