@@ -28,8 +28,8 @@ export interface Codec<A> {
  * @internal
  */
 export interface AcceptsInput<Input> {
-  /** Exists only as a type. */
-  readonly "~input"?: Input;
+  /** Exists only as a type. Without the tuple, TypeScript would infer `undefined` for `never`. */
+  readonly "~input"?: readonly [Input];
 }
 
 /**
