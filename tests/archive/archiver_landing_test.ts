@@ -296,7 +296,7 @@ Deno.test("a release gets a base, so that only a point before it needs the old c
   const rules = { commandCodec, apply: (sum: number, n: number): [number, string] => [sum + 10 * n, "total 0"] };
   const second = raft.defineMachine({ version: 2, previous: first, migrate: (sum: number) => 100 * sum, ...rules });
   const alone = raft.defineMachine({ version: 2, initial: 0, ...rules });
-  const versioned = (machine: typeof first): Machine => raft.stateMachineOf(machine) as Machine;
+  const versioned = (machine: typeof first): Machine => raft.stateMachineOf(machine);
   await using cluster = await ArchivingCluster.started(1, () => ({ stateMachine: versioned(first) }));
   await cluster.add(2, 1_000);
   const until = cluster.node().status().applied;

@@ -1,6 +1,7 @@
 // `valueCodec` and `jsonCodec` with the Standard Schemas of zod and valibot.
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
+import * as t from "io-ts";
 import * as v from "valibot";
 import { z } from "zod";
 import { type Codec, defineMachine, jsonCodec, stateMachineOf, valueCodec } from "../../../effects/mod.ts";
@@ -89,6 +90,17 @@ Deno.test("propose takes the type of the schema's input, and apply gets that of 
   assertEquals(codec.command.decode(codec.command.encode({})), E.right({ by: 1 }));
   // @ts-expect-error The field has another type.
   assertThrows(() => codec.command.encode({ by: "1" }));
+  const plain = stateMachineOf(
+    defineMachine({
+      version: 1,
+      initial: 0,
+      commandCodec: valueCodec(t.number),
+      apply: (sum: number, n) => [sum + n, 0],
+    }),
+  );
+  // @ts-expect-error A codec without a schema has no other input.
+  const data = plain.codec.command.encode(undefined);
+  assertMatch(left(plain.codec.command.decode(data)), /undefined/);
   const doubling = defineSqliteMachine({ version: 1, commandCodec, apply: (_sql, { by }) => 2 * by });
   assertEquals(testSqliteMachine(doubling).apply({}), 2);
   assertEquals(sqliteMachineOf(doubling, ":memory:").codec.command.encode({}), codec.command.encode({}));
