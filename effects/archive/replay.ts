@@ -180,6 +180,8 @@ class Replay<Command, Reply, Query, Answer> {
   #failure: Error | null = null;
   #progress = (): string => "checking its files";
   #commands: ArchivedCommand<Command, Reply>[] = [];
+  /** The commands of the current run that must fail without being run. */
+  #abandoned: readonly number[] = [];
 
   #verified = 0;
   #hasDiffered = false;
@@ -256,6 +258,7 @@ class Replay<Command, Reply, Query, Answer> {
       hashesStoredValues: () => supports(system.cluster.version, "storedDigests"),
       hasSqlEditions: () => supports(system.cluster.version, "sqlRules"),
       hashesRows: () => supports(system.cluster.version, "confirmedResults"),
+      isAbandoned: (index) => system.runaways.has(index),
       isCheckingReplay: () => false,
       followState: () => () => Promise.resolve(E.right(undefined)),
       presentTime: () => system.time.now,
@@ -274,6 +277,10 @@ class Replay<Command, Reply, Query, Answer> {
     this.#verified = index;
     this.#trail = markKindFor(machine) === null ? null : new ReplyTrail(index);
     this.#applier = this.#newApplier(index);
+    this.#applier.runaways = {
+      nextAfter: (after) => this.#abandoned.find((abandoned) => abandoned > after) ?? Infinity,
+      verdictAt: () => "Abandon",
+    };
   }
 
   #newApplier(index: number): Applier<Command, Reply, Query, Answer> {
@@ -328,6 +335,7 @@ class Replay<Command, Reply, Query, Answer> {
     if (pending[0]?.index === first) await this.#checkMark(pending.splice(0, 1)[0]);
     for await (const run of first < last ? runsAfter(folder, first, this.#warn) : []) {
       this.#expect(run);
+      this.#abandoned = run.abandoned;
       let entries = run.entries.filter(({ index }) => index <= last);
       while (entries.length > 0) {
         const count = Math.min(entries.length, (pending[0]?.index ?? Infinity) - this.#last.index);

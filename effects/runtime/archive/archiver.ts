@@ -435,16 +435,20 @@ export class Archiver<Command, Reply, Query, Answer> {
   }
 
   async #writeSpan(folder: string, entries: readonly Entry[], marks: readonly Mark[], last: number): Promise<void> {
-    const { identity: { id: node }, settings: { skipEntries = [] } } = this.#parts;
+    const { identity: { id: node }, settings: { skipEntries = [] }, system } = this.#parts;
     const span = { first: last + 1 - entries.length, last, node, isMerged: false };
     const applied = skipEntries.length === 0
       ? entries
       : entries.map((entry) => skipEntries.includes(entry.index) ? withoutCommand(entry) : entry);
     const runs = this.#backlog.runsOf(applied);
+    const { indexes } = system.runaways;
     function* pieces(): Generator<Bytes, void> {
       yield headerOf(folder, span);
-      for (const run of runs) yield encodeRun({ ...run, marks: [] });
-      if (marks.length > 0) yield encodeRun({ entries: [], rows: [], replies: [], marks });
+      for (const run of runs) {
+        const abandoned = indexes.filter((index) => run.entries.some((entry) => entry.index === index));
+        yield encodeRun({ ...run, marks: [], abandoned });
+      }
+      if (marks.length > 0) yield encodeRun({ entries: [], rows: [], replies: [], marks, abandoned: [] });
     }
     const bytes = await publish(join(folder, spanName(span)), this.#partPath(folder, "recent"), pieces());
     this.#bytesSinceBase += bytes;

@@ -54,12 +54,15 @@ export class Backlog {
   }
 
   /** Divides consecutive `entries` into runs, and adds their results. Changes of the backlog do not affect the iterator. */
-  runsOf(entries: readonly Entry[]): Iterable<Omit<Run, "marks">> {
+  runsOf(entries: readonly Entry[]): Iterable<Omit<Run, "abandoned" | "marks">> {
     return runsOf(entries, [...this.#results]);
   }
 }
 
-function* runsOf(entries: readonly Entry[], all: readonly Results[]): Generator<Omit<Run, "marks">, void> {
+function* runsOf(
+  entries: readonly Entry[],
+  all: readonly Results[],
+): Generator<Omit<Run, "abandoned" | "marks">, void> {
   let position = 0;
   for (let start = 0; start < entries.length;) {
     let end = start;

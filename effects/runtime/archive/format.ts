@@ -6,7 +6,7 @@
 // EPOCH-CLUSTER/FIRST-LAST-NODE.entries  a span that was merged from those of about an hour
 //
 // span    file header with: cluster id · FIRST · LAST, and then runs
-// run     frame of: entries (see wire/entry.ts) · points of rows · points of replies · marks
+// run     frame of: entries (see wire/entry.ts) · points of rows · points of replies · marks · list of abandoned indexes
 // points  count, and for each: index, as the distance from the previous one · hash
 // marks   count, and for each: index · kind · hash
 // ```
@@ -46,6 +46,8 @@ export interface Run {
   readonly replies: readonly Point[];
   /** Hashing takes time, so a mark may belong to an entry of an earlier run. */
   readonly marks: readonly ArchivedMark[];
+  /** The indexes of the commands on which the cluster has given up, because they hung or crashed it. */
+  readonly abandoned: readonly number[];
 }
 
 /** A run ends at the first entry that makes it larger than this. */
@@ -147,7 +149,7 @@ export function checkSpanHeader(head: Bytes, expected: SpanHeader): Either<strin
   return isRenamed ? E.left(`it was renamed, and has the entries ${first} to ${last}`) : E.right(header.next);
 }
 
-export function encodeRun({ entries, marks, replies, rows }: Run): Bytes {
+export function encodeRun({ abandoned, entries, marks, replies, rows }: Run): Bytes {
   const writer = new Writer();
   const at = beginFrame(writer);
   writeEntries(writer, entries);
@@ -158,6 +160,7 @@ export function encodeRun({ entries, marks, replies, rows }: Run): Bytes {
     writer.string(kind);
     writer.string(hash);
   });
+  writeList(writer, abandoned, (writer, index) => writer.varint(index));
   endFrame(writer, at);
   return writer.view();
 }
@@ -170,8 +173,9 @@ export function decodeRun(payload: Bytes, first: number): Either<string, Run> {
     const rows = readPoints(reader);
     const replies = readPoints(reader);
     const marks = readList(reader, () => ({ index: reader.varint(), kind: reader.string(), hash: reader.string() }));
+    const abandoned = readList(reader, () => reader.varint());
     reader.remaining(); // what a later minor version has added
-    return { entries, rows, replies, marks };
+    return { entries, rows, replies, marks, abandoned };
   });
   return E.isLeft(decoded) ? E.left(decoded.left.message) : decoded;
 }

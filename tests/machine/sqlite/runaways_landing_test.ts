@@ -2,7 +2,9 @@
 // real processes.
 import { assertEquals } from "@std/assert";
 import fs from "node:fs";
-import { defineSqliteMachine, type Sql } from "../../../effects/machine/sqlite/mod.ts";
+import { replayArchive } from "../../../effects/archive/mod.ts";
+import { silentLogger } from "../../../effects/mod.ts";
+import { defineSqliteMachine, type Sql, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { RunningNote } from "../../../effects/machine/sqlite/file/running_note.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
@@ -61,10 +63,11 @@ function codeOfPoison(cluster: Cluster, at = 1): Promise<string | undefined> {
   });
 }
 
-Deno.test("a command that crashes the nodes fails alone, and no late member or rebuilt database runs it", async () => {
+Deno.test("a command that crashes the nodes fails alone, and no late member, rebuilt database or archive runs it", async () => {
   const machine = crashing();
   const { definition } = machine;
-  await using cluster = await Cluster.running(definition, FAST);
+  const directory = tempDirectory();
+  await using cluster = await Cluster.running(definition, { ...FAST, archive: { directory } });
   await cluster.close(3);
   assertEquals(await supervised(cluster, definition, codeOfPoison(cluster)), "TIMED_OUT");
   assertEquals(machine.runs, 4, "two crashes of two nodes");
@@ -78,6 +81,13 @@ Deno.test("a command that crashes the nodes fails alone, and no late member or r
   for (const id of [...IDS, 4]) assertEquals(await cluster.rows(id, "select id from accounts"), [[2]]);
   assertEquals([await codeOfPoison(cluster, 4), machine.runs, (await cluster.digests()).length], ["TIMED_OUT", 4, 1]);
   assertEquals(cluster.lines.filter((line) => line.includes("other rows")), []);
+
+  const codes: unknown[] = [];
+  const { index, verifiedIndex } = await replayArchive(sqliteMachineOf(definition, tempDirectory()), directory, {
+    logger: silentLogger,
+    onCommand: ({ failure }) => codes.push(failure?.code),
+  });
+  assertEquals([codes, machine.runs, verifiedIndex], [[undefined, "TIMED_OUT", undefined], 4, index]);
 });
 
 Deno.test("a node that alone crashes never gives up on a command that a peer has finished", async () => {
