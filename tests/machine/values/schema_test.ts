@@ -100,7 +100,7 @@ Deno.test("propose takes the type of the schema's input, and apply gets that of 
   );
   // @ts-expect-error A codec without a schema has no other input.
   const data = plain.codec.command.encode(undefined);
-  assertMatch(left(plain.codec.command.decode(data)), /undefined/);
+  assertMatch(left(plain.codec.command.decode(data)), /expected number/);
   const doubling = defineSqliteMachine({ version: 1, commandCodec, apply: (_sql, { by }) => 2 * by });
   assertEquals(testSqliteMachine(doubling).apply({}), 2);
   assertEquals(sqliteMachineOf(doubling, ":memory:").codec.command.encode({}), codec.command.encode({}));
