@@ -149,5 +149,6 @@ export function startWatchdog({ path, shared }: Watched): () => void {
 
 function describeHang(index: number): string {
   return `raftfold: the command at entry ${index} has run for ${HUNG_SECONDS} s, and blocks this node. If it is only slow, ` +
-    "wait. Otherwise end each node that prints this with kill -9, and start it again. The command then fails with TIMED_OUT.\n";
+    "wait. Otherwise end each node that prints this with kill -9, and start it again. " +
+    "Unless a node has finished the command, it then fails with TIMED_OUT.\n";
 }
