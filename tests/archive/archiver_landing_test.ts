@@ -12,7 +12,7 @@ import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
-import { ArchivingCluster, commandsIn, filesIn, type Machine, replay, type Settings, summing } from "./cluster.ts";
+import { ArchivingCluster, commandsIn, filesIn, replay, type Settings, summing } from "./cluster.ts";
 
 const ownDirectory = (id: number, cluster: ArchivingCluster): Settings => ({
   archive: { directory: cluster.directoryOf(id) },
@@ -296,21 +296,20 @@ Deno.test("a release gets a base, so that only a point before it needs the old c
   const rules = { commandCodec, apply: (sum: number, n: number): [number, string] => [sum + 10 * n, "total 0"] };
   const second = raft.defineMachine({ version: 2, previous: first, migrate: (sum: number) => 100 * sum, ...rules });
   const alone = raft.defineMachine({ version: 2, initial: 0, ...rules });
-  const versioned = (machine: typeof first): Machine => raft.stateMachineOf(machine);
-  await using cluster = await ArchivingCluster.started(1, () => ({ stateMachine: versioned(first) }));
+  await using cluster = await ArchivingCluster.started(1, () => ({ stateMachine: raft.stateMachineOf(first) }));
   await cluster.add(2, 1_000);
   const until = cluster.node().status().applied;
   await cluster.stop(1);
-  await cluster.start(1, { stateMachine: versioned(second) });
+  await cluster.start(1, { stateMachine: raft.stateMachineOf(second) });
   await cluster.clock.runUntil(() => cluster.node().status().machine?.version === 2, 30_000);
   await cluster.add(1, 1_500);
   await cluster.stop(1);
 
   const { root } = cluster.volume;
-  assertEquals((await replay(root, {}, versioned(alone))).sum, 210);
-  assertEquals((await replay(root, { onCommand: () => {} }, versioned(second))).sum, 210);
-  assertEquals((await replay(root, { until }, versioned(first))).sum, 2);
-  await assertRejects(() => replay(root, { until }, versioned(alone)), raft.BadInput, "version 1");
+  assertEquals((await replay(root, {}, raft.stateMachineOf(alone))).sum, 210);
+  assertEquals((await replay(root, { onCommand: () => {} }, raft.stateMachineOf(second))).sum, 210);
+  assertEquals((await replay(root, { until }, raft.stateMachineOf(first))).sum, 2);
+  await assertRejects(() => replay(root, { until }, raft.stateMachineOf(alone)), raft.BadInput, "version 1");
 });
 
 Deno.test("a restore of a restore loses nothing, and each epoch has its own folder", async () => {

@@ -12,9 +12,10 @@ import fs from "node:fs";
 import { basename, join } from "node:path";
 import { replayArchive } from "../../effects/archive/mod.ts";
 import { BadInput, seededRandom, silentLogger } from "../../effects/mod.ts";
-import { decodeRun, encodeRun } from "../../effects/runtime/archive/format.ts";
+import { decodeRun, writeRun } from "../../effects/runtime/archive/format.ts";
 import { readSpan } from "../../effects/runtime/archive/volume.ts";
 import { FRAME_HEADER } from "../../effects/wire/frame.ts";
+import { encode } from "../../effects/wire/writer.ts";
 import { sharedDirectory, tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
@@ -185,7 +186,7 @@ test("fuzz: any bytes under a valid checksum decode to a run or to a reason", as
   for (const span of filesIn(folder).spans) {
     for await (const { frame, run } of readSpan(folder, span)) {
       const first = run.entries[0]?.index ?? 0;
-      assertEquals(encodeRun(right(decodeRun(frame.subarray(FRAME_HEADER), first))), frame);
+      assertEquals(encode(right(decodeRun(frame.subarray(FRAME_HEADER), first)), writeRun), frame);
       for (let i = 0; i < times(20_000, 100); i++) {
         const payload = frame.slice(FRAME_HEADER);
         payload.set(random.bytes(1 + i % 3), Math.floor(random.next() * (payload.length - 3)));

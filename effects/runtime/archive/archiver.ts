@@ -24,6 +24,7 @@ import { type Cancel, type Clock, wait } from "../../base/clock/clock.ts";
 import { codeOf, describeFileError } from "../../base/input/file_error.ts";
 import type { ReplyTrail } from "../../machine/marks/reply_trail.ts";
 import { readChoice } from "../../machine/marks/keep_state.ts";
+import { Writer } from "../../wire/writer.ts";
 import type { ArchiveOptions, ArchiveStatus } from "../node/contract/archive.ts";
 import type { PeerAdmission } from "../node/peers/admission.ts";
 import type { Marks } from "../node/replica/marks.ts";
@@ -31,18 +32,19 @@ import type { ResultGate } from "../node/replica/result_gate.ts";
 import { StateWriter, type StateWriterParts } from "../node/replica/state_writer.ts";
 import type { ClusterClock } from "../node/requests/cluster_clock.ts";
 import { isStamped, readStamp, writeStamp } from "../session/stamp.ts";
-import { Backlog, type Results } from "./backlog.ts";
+import { Backlog, type Batch, batchesOf, type Results, runsOf } from "./backlog.ts";
 import {
   backupBytes,
   baseName,
   clusterIdIn,
-  encodeRun,
   encodeSpanHeader,
   folderName,
   listingOf,
   partName,
+  RUN_BYTES,
   spanName,
   writerOfPart,
+  writeRun,
 } from "./format.ts";
 import { ensureFolder, publish, readSpan, UnreadableSpan } from "./volume.ts";
 
@@ -137,7 +139,7 @@ export class Archiver<Command, Reply, Query, Answer> {
   /** Outlasts the node's signal, so that a base can finish while the node closes. */
   readonly #closed = new AbortController();
   readonly #state: StateWriter<Command, Reply, Query, Answer>;
-  readonly #backlog = new Backlog();
+  readonly #backlog: Backlog;
   /** Writes the recent entries. */
   readonly #writing: Task;
   /** Deletes, merges, and writes bases. */
@@ -185,7 +187,7 @@ export class Archiver<Command, Reply, Query, Answer> {
     this.#writing = new Task(clock);
     this.#upkeep = new Task(clock);
     this.#collected = applier.index;
-    this.#backlog.add([], this.#results());
+    this.#backlog = new Backlog(this.#results());
     // The operator may have changed the history, so that the archived entries no longer lead to the state.
     const mayHaveOtherHistory = (settings.skipEntries ?? []).length > 0 || O.isSome(readChoice());
     if (mayHaveOtherHistory) this.#wantedBase = engine.node.log.last.index + 1;
@@ -215,11 +217,12 @@ export class Archiver<Command, Reply, Query, Answer> {
   // ---- What the node reports ----
 
   /** Call between batches. */
-  appliedUpTo(index: number): void {
+  appliedUpTo(index: number, bytes: number): void {
     const { cluster, engine: { node: { log } } } = this.#parts;
     if (index > this.#collected) {
       // A leader's snapshot may have replaced the log during the batch.
-      if (log.has(this.#collected + 1)) this.#backlog.add(log.slice(this.#collected + 1, index), this.#results());
+      const entries = log.has(this.#collected + 1) ? log.slice(this.#collected + 1, index) : [];
+      this.#backlog.add(entries, bytes, this.#results());
       this.#collected = index;
       if (index > this.#written) this.#scheduleWrite(); // The results will usually be confirmed by then.
     }
@@ -303,7 +306,7 @@ export class Archiver<Command, Reply, Query, Answer> {
   #results(): Results {
     const { applier: { index }, marks, system: { results }, trail } = this.#parts;
     const rows = results.index === 0 ? null : results.hash;
-    return { index, rows, replies: marks === null ? null : trail.pointAt(index).sum };
+    return { rows, replies: marks === null ? null : trail.pointAt(index).sum };
   }
 
   #release(): void {
@@ -402,13 +405,13 @@ export class Archiver<Command, Reply, Query, Answer> {
     await this.#open(folder);
     const last = this.#released;
     do {
-      const entries = this.#unwrittenThrough(last);
-      const end = entries.at(-1)?.index ?? this.#written;
+      const batches = this.#unwrittenThrough(last);
+      const end = batches.at(-1)?.last ?? this.#written;
       const marks = this.#marks.filter(({ index }) => index <= end);
       // A file without entries is named after its mark, so no other such file can have its name.
-      if (entries.length === 0 && marks.at(-1)?.index !== end) break;
+      if (batches.length === 0 && marks.at(-1)?.index !== end) break;
       const opening = this.#opening;
-      await this.#writeSpan(folder, entries, marks, end);
+      await this.#writeSpan(folder, batches, marks, end);
       if (opening !== this.#opening) return this.#scheduleWrite();
       this.#marks = this.#marks.filter((mark) => !marks.includes(mark));
       this.#written = end;
@@ -418,12 +421,12 @@ export class Archiver<Command, Reply, Query, Answer> {
   }
 
   /** The next consecutive entries. After a start or an overflow, the log may still have what the backlog lacks. */
-  #unwrittenThrough(last: number): readonly Entry[] {
+  #unwrittenThrough(last: number): readonly Batch[] {
     const { engine: { node: { log } }, logger } = this.#parts;
     this.#backlog.dropThrough(this.#written);
     const missingEnd = Math.min(last, (this.#backlog.first ?? Infinity) - 1);
     if (missingEnd > this.#written) {
-      if (log.has(this.#written + 1) && log.has(missingEnd)) return log.slice(this.#written + 1, missingEnd);
+      if (log.has(this.#written + 1) && log.has(missingEnd)) return batchesOf(log.slice(this.#written + 1, missingEnd));
       if (this.#base !== NO_BASE) {
         const fields = { first: this.#written + 1, last: missingEnd };
         logger.log("warn", "The archive of this node has a gap, and continues with a new base", fields);
@@ -431,24 +434,25 @@ export class Archiver<Command, Reply, Query, Answer> {
       this.#gapEnd = missingEnd;
       this.#written = missingEnd;
     }
-    return this.#backlog.entriesThrough(last);
+    return this.#backlog.through(last);
   }
 
-  async #writeSpan(folder: string, entries: readonly Entry[], marks: readonly Mark[], last: number): Promise<void> {
+  async #writeSpan(folder: string, batches: readonly Batch[], marks: readonly Mark[], last: number): Promise<void> {
     const { identity: { id: node }, settings: { skipEntries = [] }, system } = this.#parts;
-    const span = { first: last + 1 - entries.length, last, node, isMerged: false };
-    const applied = skipEntries.length === 0
-      ? entries
-      : entries.map((entry) => skipEntries.includes(entry.index) ? withoutCommand(entry) : entry);
-    const runs = this.#backlog.runsOf(applied);
-    const { indexes } = system.runaways;
+    const span = { first: batches[0]?.first ?? last + 1, last, node, isMerged: false };
+    const asApplied = (entry: Entry): Entry => skipEntries.includes(entry.index) ? withoutCommand(entry) : entry;
     function* pieces(): Generator<Bytes, void> {
-      yield headerOf(folder, span);
-      for (const run of runs) {
-        const abandoned = indexes.filter((index) => run.entries.some((entry) => entry.index === index));
-        yield encodeRun({ ...run, marks: [], abandoned });
+      // Each call to the volume costs as much as encoding a thousand entries, so small pieces share one.
+      const writer = new Writer(Math.min(RUN_BYTES, batches.reduce((sum, { bytes }) => sum + 2 * bytes, 1024)));
+      writer.raw(headerOf(folder, span));
+      for (const run of runsOf(batches, system.runaways.indexes)) {
+        writeRun(writer, skipEntries.length === 0 ? run : { ...run, entries: run.entries.map(asApplied) });
+        if (writer.length < RUN_BYTES / 2) continue;
+        yield writer.view();
+        writer.reset();
       }
-      if (marks.length > 0) yield encodeRun({ entries: [], rows: [], replies: [], marks, abandoned: [] });
+      if (marks.length > 0) writeRun(writer, { entries: [], rows: [], replies: [], marks, abandoned: [] });
+      yield writer.view();
     }
     const bytes = await publish(join(folder, spanName(span)), this.#partPath(folder, "recent"), pieces());
     this.#bytesSinceBase += bytes;

@@ -1,4 +1,5 @@
-// The applied entries that wait in memory for their file, with the results that the node has had for them.
+// The applied entries that wait in memory for their file, with the results that the node has had for them. They stay in the
+// applier's batches, so that only their encoding takes time for each entry.
 import { type Entry, isConfChange } from "../../../core/entry.ts";
 import { isStamped } from "../session/stamp.ts";
 import { type Point, type Run, RUN_BYTES } from "./format.ts";
@@ -9,91 +10,117 @@ const MAX_BYTES = 64 << 20;
 /** The memory of an entry besides its data. */
 const ENTRY_BYTES = 100;
 
-/** The running hashes at the end of a batch, as far as the machine has them. */
+/** The running hashes after an entry, as far as the machine has them. */
 export interface Results {
-  readonly index: number;
   readonly rows: number | null;
   readonly replies: number | null;
 }
 
+const NO_RESULTS: Results = { rows: null, replies: null };
+
+/** Consecutive entries, from `first` to `last`. */
+export interface Batch {
+  readonly entries: readonly Entry[];
+  readonly first: number;
+  readonly last: number;
+  /** The size of their data, or more. */
+  readonly bytes: number;
+  readonly before: Results;
+  readonly after: Results;
+}
+
 export class Backlog {
   /** In ascending order. A snapshot from a peer leaves a gap. */
-  #entries: Entry[] = [];
-  #results: Results[] = [];
-  #bytes = 0;
+  #batches: Batch[] = [];
+  #memory = 0;
+  #latest: Results;
 
-  get first(): number | undefined {
-    return this.#entries[0]?.index;
+  constructor(results: Results) {
+    this.#latest = results;
   }
 
-  add(entries: readonly Entry[], results: Results): void {
-    if (this.#bytes > MAX_BYTES) this.dropThrough(Infinity);
-    for (let i = 0; i < entries.length; i++) {
-      this.#entries.push(entries[i]);
-      this.#bytes += sizeOf(entries[i]);
-    }
-    this.#results.push(results);
+  get first(): number | undefined {
+    return this.#batches[0]?.first;
+  }
+
+  /** `entries` is empty if a snapshot has replaced the log that had them. */
+  add(entries: readonly Entry[], bytes: number, after: Results): void {
+    const before = this.#latest;
+    this.#latest = after;
+    if (entries.length === 0) return;
+    if (this.#memory > MAX_BYTES) this.dropThrough(Infinity);
+    const first = entries[0].index;
+    const batch = { entries, first, last: first + entries.length - 1, bytes, before, after };
+    this.#batches.push(batch);
+    this.#memory += memoryOf(batch);
   }
 
   /** Call when a snapshot has replaced the state, which may have been wrong. */
   forgetResults(): void {
-    this.#results = [];
+    this.#batches = this.#batches.map((batch) => ({ ...batch, before: NO_RESULTS, after: NO_RESULTS }));
+    this.#latest = NO_RESULTS;
   }
 
-  /** The results at `index` stay, because the replies of the next run are counted from there. */
   dropThrough(index: number): void {
-    const dropped = this.#entries.splice(0, countWhile(this.#entries, (entry) => entry.index <= index));
-    for (const entry of dropped) this.#bytes -= sizeOf(entry);
-    this.#results.splice(0, countWhile(this.#results, (results) => results.index < index));
+    const kept = this.#batches.findIndex(({ last }) => last > index);
+    for (const batch of this.#batches.splice(0, kept < 0 ? Infinity : kept)) this.#memory -= memoryOf(batch);
+    const [head] = this.#batches;
+    if (head === undefined || head.first > index) return;
+    const count = index + 1 - head.first;
+    this.#batches[0] = { ...head, entries: head.entries.slice(count), first: index + 1, before: NO_RESULTS };
+    this.#memory -= count * ENTRY_BYTES;
   }
 
   /** The first entries, up to a gap or to `last`. */
-  entriesThrough(last: number): readonly Entry[] {
-    const first = this.first ?? 0;
-    return this.#entries.slice(0, countWhile(this.#entries, ({ index }, i) => index === first + i && index <= last));
-  }
-
-  /** Divides consecutive `entries` into runs, and adds their results. Changes of the backlog do not affect the iterator. */
-  runsOf(entries: readonly Entry[]): Iterable<Omit<Run, "abandoned" | "marks">> {
-    return runsOf(entries, [...this.#results]);
+  through(last: number): readonly Batch[] {
+    const batches: Batch[] = [];
+    let next = this.first;
+    for (const batch of this.#batches) {
+      if (batch.first !== next || batch.first > last) break;
+      const count = last + 1 - batch.first;
+      batches.push(
+        batch.last <= last ? batch : { ...batch, entries: batch.entries.slice(0, count), last, after: NO_RESULTS },
+      );
+      next = batch.last + 1;
+    }
+    return batches;
   }
 }
 
-function* runsOf(
-  entries: readonly Entry[],
-  all: readonly Results[],
-): Generator<Omit<Run, "abandoned" | "marks">, void> {
-  let position = 0;
-  for (let start = 0; start < entries.length;) {
+/** For entries from the log, whose results the node no longer knows. */
+export function batchesOf(entries: readonly Entry[]): readonly Batch[] {
+  return entries.map((entry) => {
+    const { data, index } = entry;
+    return { entries: [entry], first: index, last: index, bytes: data.length, before: NO_RESULTS, after: NO_RESULTS };
+  });
+}
+
+/** Joins consecutive batches. `abandoned` has the indexes of the commands on which the cluster has given up. */
+export function* runsOf(batches: readonly Batch[], abandoned: readonly number[]): Generator<Run, void> {
+  for (let start = 0; start < batches.length;) {
     let end = start;
-    for (let bytes = 0; end < entries.length && bytes < RUN_BYTES; end++) bytes += sizeOf(entries[end]);
-    const before = entries[start].index - 1;
-    const last = entries[end - 1].index;
-    const rows: Point[] = [];
-    const replies: Point[] = [];
-    while (position > 0 && all[position - 1].index >= before) position--;
-    for (; position < all.length && all[position].index <= last; position++) {
-      const { index, ...hashes } = all[position];
-      // Every replay ends a batch before a timestamp, and so does every point in time. Other results would only take space.
-      const isKept = index === before || index === last ||
-        (index > before && beginsBatch(entries[start + index - before]));
-      if (isKept && hashes.rows !== null && index > before) rows.push({ index, hash: hashes.rows });
-      if (isKept && hashes.replies !== null) replies.push({ index, hash: hashes.replies });
-    }
-    yield { entries: entries.slice(start, end), rows, replies };
+    for (let memory = 0; end < batches.length && memory < RUN_BYTES; end++) memory += memoryOf(batches[end]);
+    yield runOf(batches.slice(start, end), abandoned);
     start = end;
   }
 }
 
-function beginsBatch(entry: Entry): boolean {
-  return isConfChange(entry) || isStamped(entry.data);
+function runOf(batches: readonly Batch[], allAbandoned: readonly number[]): Run {
+  const [{ before, first }] = batches;
+  const rows: Point[] = [];
+  const replies: Point[] = before.replies === null ? [] : [{ index: first - 1, hash: before.replies }];
+  for (const [i, { after, last: index }] of batches.entries()) {
+    // A replay to a time ends before a timestamp, so other results would only take space.
+    const next = batches.at(i + 1)?.entries[0];
+    if (next !== undefined && !isConfChange(next) && !isStamped(next.data)) continue;
+    if (after.rows !== null) rows.push({ index, hash: after.rows });
+    if (after.replies !== null) replies.push({ index, hash: after.replies });
+  }
+  const entries = new Array<Entry>().concat(...batches.map((batch) => batch.entries));
+  const abandoned = allAbandoned.filter((index) => first <= index && index < first + entries.length);
+  return { entries, rows, replies, marks: [], abandoned };
 }
 
-function sizeOf({ data }: Entry): number {
-  return data.length + ENTRY_BYTES;
-}
-
-function countWhile<A>(items: readonly A[], holds: (item: A, position: number) => boolean): number {
-  const count = items.findIndex((item, position) => !holds(item, position));
-  return count < 0 ? items.length : count;
+function memoryOf({ bytes, entries }: Batch): number {
+  return bytes + entries.length * ENTRY_BYTES;
 }

@@ -50,10 +50,10 @@ export interface Run {
   readonly abandoned: readonly number[];
 }
 
-/** A run ends at the first entry that makes it larger than this. */
+/** A run ends with the first batch that makes it larger than this. */
 export const RUN_BYTES = 1 << 20;
 
-/** The largest command has 60 MiB. */
+/** A batch has up to 2 MiB, and then one command of up to 60 MiB. */
 export const MAX_RUN_BYTES = 64 << 20;
 
 /** Leaves room for the fields of later minor versions. */
@@ -149,8 +149,7 @@ export function checkSpanHeader(head: Bytes, expected: SpanHeader): Either<strin
   return isRenamed ? E.left(`it was renamed, and has the entries ${first} to ${last}`) : E.right(header.next);
 }
 
-export function encodeRun({ abandoned, entries, marks, replies, rows }: Run): Bytes {
-  const writer = new Writer();
+export function writeRun(writer: Writer, { abandoned, entries, marks, replies, rows }: Run): void {
   const at = beginFrame(writer);
   writeEntries(writer, entries);
   writePoints(writer, rows);
@@ -162,7 +161,6 @@ export function encodeRun({ abandoned, entries, marks, replies, rows }: Run): By
   });
   writeList(writer, abandoned, (writer, index) => writer.varint(index));
   endFrame(writer, at);
-  return writer.view();
 }
 
 /** Decodes the payload of a frame whose entries must begin at `first`. Their data are views of `payload`. */

@@ -41,7 +41,7 @@ export class ApplyListener<Command, Reply, Query, Answer> implements ApplyObserv
     history.appliedUpTo(index);
     compaction.appliedMore(bytes);
     integrity.replies?.appliedUpTo(index);
-    this.#node.components.archive?.appliedUpTo(index);
+    this.#node.components.archive?.appliedUpTo(index, bytes);
   }
 
   paused(): void {
