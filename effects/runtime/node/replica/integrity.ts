@@ -161,7 +161,8 @@ export class Integrity {
     if (marks === null) {
       const obeysDigests = settings.strictReplay || abilities.machine.hasFixedRules;
       const isDisputed = (obeysDigests && this.check.isDisputed) || this.results?.isDisputed;
-      applier.setDispute(isDisputed && applier.corruption === null ? DISPUTED : null);
+      const refuses = applier.corruption === null ? isDisputed : this.results?.hasGivenUp;
+      applier.setDispute(refuses ? DISPUTED : null);
     }
     this.replies?.tick();
 

@@ -82,7 +82,7 @@ export class Service implements AsyncDisposable {
   constructor({ seed = 1, size = 3 } = {}) {
     this.random = raft.seededRandom(seed);
     this.network = raft.memoryNetwork(this.clock, this.random, { minDelayMs: 1, maxDelayMs: 3 });
-    this.cluster = new Map(IDS.slice(0, size).map((id) => [id, `n${id}`]));
+    this.cluster = new Map(Array.from({ length: size }, (_, i) => [i + 1, `n${i + 1}`]));
   }
 
   static async started(machine: Machine, options: Options = {}, size = 3): Promise<Service> {
