@@ -2,7 +2,7 @@
 import { equalBytes } from "../../../core/bytes.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { asEither, logCodec } from "../machine_codecs.ts";
-import { ACCEPTS_ANY_VALUE, type Codec, forCommands, typeOfCodec, withType } from "../codec.ts";
+import { ACCEPTS_ANY_VALUE, type Codec, forCommands, hasSchema, typeOfCodec, withSchema, withType } from "../codec.ts";
 import { defaultCodec, wrapCodec } from "../values/codecs.ts";
 
 const ENCODER = new TextEncoder();
@@ -21,6 +21,7 @@ export function commandCodec<Command>(given: Codec<Command> | undefined): Codec<
       (codec) => ({ ...codec, readsWhatItWrites: true, [ACCEPTS_ANY_VALUE]: true }),
     );
   }
+  if (hasSchema(given)) return withSchema(checkedCodec(given));
   const type = typeOfCodec(given as Codec<unknown>);
   return type === null ? checkedCodec(given) : withType(type, checkedCodec(given));
 }

@@ -8,6 +8,32 @@ import { decodeValue } from "../values/decode.ts";
 import { findAddition } from "../values/schema.ts";
 import { ALL_FIELDS, fieldsKeptIn, fieldsOfType, type KnownFields, membersOf } from "./known_fields.ts";
 
+/** The bytes of the commands that remote clients have sent. */
+const SENT = new WeakMap<object, Bytes>();
+
+/**
+ * The codec for the commands of remote clients. A schema drops the fields that it does not know, and adds defaults, so only the
+ * bytes show which fields the client has given.
+ */
+export function rememberingSent<Command>(codec: Codec<Command>): Codec<Command> {
+  if (!hasSchema(codec)) return codec;
+  return {
+    ...codec,
+    decode(data) {
+      const command = codec.decode(data);
+      if (command._tag === "Right" && typeof command.right === "object" && command.right !== null) {
+        SENT.set(command.right, new Uint8Array(data));
+      }
+      return command;
+    },
+  };
+}
+
+function asGiven(command: unknown): unknown {
+  const data = SENT.get(command as object);
+  return data === undefined ? command : decodeValue(data);
+}
+
 /** False for a command that the newest codec refuses too, because that is invalid. */
 export function isNewCommand(command: unknown, old: Codec<unknown>, newest: Codec<unknown>): boolean {
   const data = orNull(() => newest.encode(command));
@@ -24,7 +50,7 @@ export function isNewCommand(command: unknown, old: Codec<unknown>, newest: Code
     const type = typeOfCodec(codec);
     return type === null ? fieldsKeptIn(kept) : fieldsOfType(type, encoded);
   };
-  const given = typeOfCodec(newest) === null ? command : encoded;
+  const given = typeOfCodec(newest) === null ? asGiven(command) : encoded;
   return hasNewField(given, fieldsOf(old, byOld.value), fieldsOf(newest, byNewest.value), new Set());
 }
 
@@ -48,7 +74,7 @@ export function hasUnknownField(
   const type = typeOfCodec(codec);
   const known = type === null ? fieldsKeptIn(kept.value) : fieldsOfType(type, orNull(() => decodeValue(data)));
   // The command itself is searched, because `encode` may strip what it does not know.
-  return hasFieldBeyond(command, known, isAwaited, new Set());
+  return hasFieldBeyond(asGiven(command), known, isAwaited, new Set());
 }
 
 function hasFieldBeyond(

@@ -2,6 +2,7 @@
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import type { AccessRules } from "../http/access_policy.ts";
 import { ACCEPTS_ANY_VALUE } from "../../machine/codec.ts";
+import { rememberingSent } from "../../machine/versions/new_commands.ts";
 import { Admission } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { frontEnd } from "../http/front_end.ts";
@@ -68,7 +69,9 @@ export function clientHandler<Command, Reply, Query, Answer>(
 ): ClientHandler {
   options = decodeOrThrow(options, OPTION_TABLE);
 
-  const { batches = false, clock = systemClock, codec } = options;
+  const { batches = false, clock = systemClock } = options;
+  const { answer, command, query, reply } = options.codec;
+  const codec = { answer, command: rememberingSent(command), query, reply };
   const logger = watchedBy(node, options.logger ?? defaultLogger);
   if (ACCEPTS_ANY_VALUE in codec.command) logger.log("warn", UNCHECKED_COMMANDS);
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };

@@ -51,7 +51,7 @@ async function service(monitor: Partial<MonitorOptions>) {
   };
 }
 
-test("members lists the members and removes one, and release ends a hold", async () => {
+test("members lists the members and replaces one, and release ends a hold", async () => {
   await using cluster = await service({ admin: true });
   const { billing, deploy, http, run } = cluster;
   assertEquals(await run(membersCommand), "0\nNode 1 at n1: voter\nNode 2 at n2: voter\nNode 3 at n3: voter");
@@ -63,6 +63,9 @@ test("members lists the members and removes one, and release ends a hold", async
   assertEquals(await billing.send(), 20);
   assertEquals(await run(releaseCommand, { json: true }), '0\n{"previous":1,"version":2}');
   assertEquals(await billing.send(), 40);
+  await billing.start(4, SECOND as never, { transport: billing.network.transport("n4:1") });
+  assertMatch(await run(membersCommand, { learner: ["4=n4:1"] }), /^0\n.*Voters: 1, 2. Learners: 4.$/);
+  assertMatch(await run(membersCommand, { add: ["4=n4:1"] }), /^0\n.*Voters: 1, 2, 4.$/);
   assertMatch(await run(membersCommand, { promote: ["9"] }), /^2\nerror: Cannot change the members at /);
   assertMatch(await run(membersCommand, { add: ["n4:1"] }), /^2\nerror: Cannot use --add: expected an id/);
   assertMatch(await run(membersCommand, { add: ["4=a:1", "4=b:1"] }), /^2\nerror: Node 4 must have one address/);
