@@ -19,7 +19,43 @@ function caughtInReleases(test: string, subject: string): Catch {
   return caughtIn(`tests/runtime/node/releases/${subject}_landing_test.ts`, test);
 }
 
+function caughtInResults(test: string): Catch {
+  return caughtIn("tests/runtime/node/replica/results/mistakes_landing_test.ts", test);
+}
+
 export const MACHINES: readonly Mutant[] = [
+  {
+    name: "unconfirmed-replies-leave",
+    description: "A caller gets a reply that only its own node has computed.",
+    file: "effects/runtime/node/requests/appended_proposals.ts",
+    find: "index <= this.#gate.limit ||",
+    replace: "true ||",
+    ...caughtInResults("two edited nodes of five"),
+  },
+  {
+    name: "votes-are-not-stored",
+    description: "A node that was killed votes again for an entry, with other code.",
+    file: "effects/runtime/node/replica/result_check.ts",
+    find: "if (this.#confirmer.vote.index > 0) storage",
+    replace: "if (this.#confirmer.vote.index < 0) storage",
+    ...caughtInResults("a majority that returns from a kill"),
+  },
+  {
+    name: "snapshot-replaces-an-open-vote",
+    description: "A snapshot overwrites a vote that belongs to a majority.",
+    file: "effects/runtime/node/replica/result_check.ts",
+    find: "if (confirmers.mayCopyFrom(this.#confirmer, donor)) return true;",
+    replace: "if (donor > 0) return true;",
+    ...caughtInResults("a majority that returns from a kill"),
+  },
+  {
+    name: "unchecked-replay-is-committed",
+    description: "A replay with edited code reaches the database, so a rollback cannot undo it.",
+    file: "effects/machine/sqlite/file/writer.ts",
+    find: "if (this.node?.isCheckingReplay()) return;",
+    replace: "",
+    ...caughtInMachine("a replay with edited code commits nothing", "sqlite/votes_landing_test.ts"),
+  },
   {
     name: "adapter-shares-replies",
     description: "A reply shows the effects of later commands.",
