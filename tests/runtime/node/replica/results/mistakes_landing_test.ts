@@ -135,10 +135,15 @@ Deno.test("a killed sole voter stops with edited code, and starts with the old c
 Deno.test("a majority that returns from a kill with edited code cannot outvote an acknowledged result", async () => {
   await using shop = await Shop.open();
   const edited = ledger((order) => order === 4 ? -order : order);
-  await shop.close(3);
+  await shop.deploy(3, edited);
+  await shop.clock.advance(1_000);
+  // Only node 1 learns that the order is confirmed.
+  shop.network.setFilter((_from, to, parcel) => to === 1 || !isBallot(parcel));
   assertEquals(await shop.outcome(shop.order(1)), "ok");
+  await shop.clock.advance(50);
   await shop.killProcess(1, 2);
-  for (const id of [2, 3]) await shop.deploy(id, edited);
+  shop.network.setFilter(() => true);
+  await shop.deploy(2, edited);
   await shop.clock.advance(10_000);
   for (const id of [2, 3]) assertNotEquals(await shop.outcome(shop.read(id)), "ok");
   assertMatch(shop.alarm(2), /its replay up to entry \d+ has changed other rows than before its restart/);
