@@ -27,6 +27,9 @@ const COMMANDS: Readonly<Record<string, readonly [args: string, ...flags: string
   "tie-breaker": ["--id 3 --cluster 127.0.0.1:1,127.0.0.1:2,ADDRESS --data data", "-R", "-RW"],
   status: ["ADDRESS", "-R"],
   doctor: ["ADDRESS", "-R"],
+  members: ["--http ADDRESS", "-R"],
+  release: ["--http ADDRESS", "-R"],
+  erase: ["--http ADDRESS", "-R"],
   backup: ["new.backup --http ADDRESS", "-RW"],
   restore: ["log.jsonl --new-cluster --id 1 --cluster 1=ADDRESS --data data", "-R"],
   recover: ["--force-new-cluster --id 1 --data data"],
@@ -61,7 +64,7 @@ for (const [command, [, ...insufficient]] of Object.entries(COMMANDS)) {
   });
 }
 
-for (const command of ["status", "doctor", "backup"]) {
+for (const command of ["status", "doctor", "backup", "members", "release"]) {
   releaseTest(`${command} asks the node without a token if it may not read the environment`, async () => {
     assertMatch((await run("-RWN", command)).stderr, /^error: (No node|Cannot reach)/m);
   });
