@@ -7,18 +7,14 @@ import { CONFIG, succeed } from "../examples/service_cluster.ts";
 import { followLesson, relocation } from "../examples/terminal.ts";
 import { install } from "../frameworks/install.ts";
 import { tempDirectory } from "../support/directory.ts";
-import { runProcess } from "../support/process.ts";
 import { isFullRun, RELEASE, releaseTest, testsIf } from "../support/tiers.ts";
+import { hasRuntime, succeeds } from "./runtimes.ts";
 
 const { "ledger.ts": ledger, "server.ts": server } = filesIn(SQLITE_GUIDE);
 const FILES = { "ledger.ts": ledger, "server.ts": server, ...filesIn(ARCHIVE_GUIDE) };
 
 const text = fs.readFileSync(new URL(ARCHIVE_GUIDE, ROOT), "utf8");
 const LESSON = { title: ARCHIVE_GUIDE, name: ARCHIVE_GUIDE, text, files: {}, commands: commandsIn(text) };
-
-function succeeds(program: string, ...args: readonly string[]): Promise<boolean> {
-  return runProcess(program, args).then(({ success }) => success, () => false);
-}
 
 const hasTools = await succeeds("rclone", "version") && await succeeds("sqlite3", "-version");
 if (!hasTools) console.error("WARNING: the archive's guide is not followed, because it needs rclone and sqlite3.");
@@ -43,11 +39,8 @@ testsIf(hasTools, RELEASE)("the archive's guide prints what it shows", async () 
   await follow(tempDirectory(), run, `${run} "${fileURLToPath(new URL("effects/cli.ts", ROOT))}"`);
 });
 
-const IS_CURRENT = 'if (!("serialize" in require("node:sqlite").DatabaseSync.prototype)) process.exit(1)';
-
 for (const [name, run] of Object.entries({ Deno: "deno run -A", Node: "node", Bun: "bun" })) {
-  const hasRuntime = name === "Deno" || await succeeds(run, "-e", IS_CURRENT);
-  const canRun = hasTools && hasRuntime && (isFullRun || Deno.env.has("TARBALL"));
+  const canRun = hasTools && (isFullRun || Deno.env.has("TARBALL")) && await hasRuntime(name);
   testsIf(canRun, RELEASE)(`the archive's guide works in ${name}, from the npm package`, async () => {
     await follow(await install("archive"), run, `${run} node_modules/@raftfold/raftfold/npm/raftfold.js`);
   });

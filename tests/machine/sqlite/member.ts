@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import process from "node:process";
 import { json } from "node:stream/consumers";
 import { setInterval } from "node:timers";
-import { fileStorage, startNode, tcpTransport } from "../../../effects/mod.ts";
+import { type ArchiveOptions, fileStorage, startNode, tcpTransport } from "../../../effects/mod.ts";
 import { sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { scripted, type Statement } from "./scripted.ts";
 
@@ -13,6 +13,7 @@ export interface MemberOptions {
   readonly founders: Readonly<Record<number, string>>;
   readonly addresses: { readonly peer: string; readonly http: string; readonly monitor: string };
   readonly migrations: readonly string[];
+  readonly archive?: ArchiveOptions;
 }
 
 export type Request =
@@ -23,7 +24,7 @@ export type Request =
 
 const LONG = { timeoutMs: 1_000_000 };
 
-const { addresses, directory, founders, id, migrations }: MemberOptions = JSON.parse(process.argv[2]);
+const { addresses, archive, directory, founders, id, migrations }: MemberOptions = JSON.parse(process.argv[2]);
 const database = sqliteMachineOf(scripted(...migrations), `${directory}/sqlite`);
 const node = await startNode({
   id,
@@ -32,6 +33,7 @@ const node = await startNode({
   storage: fileStorage(`${directory}/raft`),
   transport: tcpTransport({ listen: addresses.peer }),
   monitor: { listen: addresses.monitor },
+  archive,
   stateMachine: database,
 });
 

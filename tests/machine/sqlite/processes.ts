@@ -37,6 +37,8 @@ export class Processes implements AsyncDisposable {
   readonly lines: string[] = [];
   /** By id, starting at 1. */
   readonly addresses: readonly MemberOptions["addresses"][];
+  /** The option of the nodes that start from now on. */
+  archive: MemberOptions["archive"];
   readonly #root: string;
   readonly #commandOf: (id: number) => readonly string[];
   readonly #logs: Promise<void>[] = [];
@@ -61,6 +63,7 @@ export class Processes implements AsyncDisposable {
       founders,
       addresses: this.addresses[id],
       migrations,
+      archive: this.archive,
     };
     const [program, ...args] = this.#commandOf(id);
     const child = spawnProcess(program, [...args, JSON.stringify(options)], {
