@@ -63,5 +63,6 @@ export interface SinceBase {
  */
 export function isBaseDue({ base, entryBytes, lastIndex }: SinceBase, now: number, keepDays: number): boolean {
   if (lastIndex <= base.index) return false;
-  return entryBytes > Math.max(base.bytes, MIN_BYTES_BETWEEN_BASES) || now - base.time > DAY_MS * Math.min(1, keepDays);
+  const ageMs = Math.abs(now - base.time); // An operator may have reset a log time that was ahead.
+  return entryBytes > Math.max(base.bytes, MIN_BYTES_BETWEEN_BASES) || ageMs > DAY_MS * Math.min(1, keepDays);
 }

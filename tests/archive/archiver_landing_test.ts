@@ -10,6 +10,7 @@ import { nodeMetrics } from "../../effects/runtime/monitor/node_metrics.ts";
 import { alarmsOf } from "../runtime/node/cluster.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
+import { whileAdvancing } from "../support/time.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { ArchivingCluster, commandsIn, filesIn, replay, type Settings, summing } from "./cluster.ts";
@@ -335,4 +336,46 @@ Deno.test("a restore of a restore loses nothing, and each epoch has its own fold
   }
   const error = await assertRejects(() => replay(cluster.volume.root), raft.BadInput, "several clusters");
   for (const folder of folders) assertStringIncludes(error.message, folder);
+});
+
+Deno.test("an erasure names the archive and its old epochs, and a replay passes it", async () => {
+  await using cluster = await ArchivingCluster.started(3, ownDirectory);
+  const old = join(cluster.directoryOf(2), "0-ab");
+  fs.mkdirSync(old);
+  await cluster.add(2, 500);
+  const erasing = cluster.node().erase({ timeoutMs: 300_000 });
+  const { copies } = right(await cluster.clock.waitFor(erasing, 300_000));
+  assertEquals(copies.map(({ member, place }) => [member, /^the archive ([^ ,]*)/.exec(place)?.[1]]), [
+    [1, cluster.status(1).directory],
+    [2, cluster.status(2).directory],
+    [2, old],
+    [3, cluster.status(3).directory],
+  ]);
+  await cluster.add(2, 1_200);
+  await assertHasAllCommands(cluster, cluster.directoryOf(1));
+});
+
+Deno.test("a cluster whose data was set back adds nothing to its later history, and says so", async () => {
+  const data = tempDirectory();
+  const onDisk = (name: string): Settings => ({ storage: raft.fileStorage(join(data, name)) });
+  await using cluster = new ArchivingCluster(1);
+  const run = (work: () => Promise<unknown>): Promise<unknown> => whileAdvancing(cluster.clock, work);
+  const add = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i++) right(await cluster.node().propose(1, { timeoutMs: 60_000 }));
+  };
+  await run(() => cluster.start(1, onDisk("live")).then(() => add(1)).then(() => cluster.node().close()));
+  fs.cpSync(join(data, "live"), join(data, "old"), { recursive: true });
+  await run(() => cluster.start(1, onDisk("live")).then(() => add(8)).then(() => cluster.node().close()));
+
+  await run(() => cluster.start(1, onDisk("old")).then(() => add(1)));
+  await cluster.clock.advance(2_000);
+  await run(() => add(20));
+  await cluster.clock.advance(2_000);
+  assertStringIncludes(cluster.status().problem ?? "", "replaced by older copies");
+  assertEquals((await replay(cluster.volume.root)).sum, 9);
+
+  fs.renameSync(cluster.status().directory, join(tempDirectory(), "moved"));
+  await cluster.clock.advance(12_000);
+  assertEquals([cluster.status().problem, (await replay(cluster.volume.root)).sum], [undefined, 22]);
+  await run(() => cluster.node().close());
 });

@@ -47,6 +47,13 @@ describe("the entry point /host", { ignore: !isGranted("read") }, () => {
   });
 });
 
+describe("a program without the option archive", { ignore: !isGranted("read") }, () => {
+  it("loads none of the archive's code", () => {
+    const loaded = ["mod.ts", "effects/machine/sqlite/mod.ts", "effects/kv/mod.ts"].flatMap(loadedBy);
+    assertEquals(loaded.filter((file) => /\/(core|effects|runtime)\/archive\//.test(file)), []);
+  });
+});
+
 describe("the page of parts", { ignore: !isGranted("read") }, () => {
   it("gives the size of each part", LANDING, async () => {
     const rows = [...read("docs/maintainers/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];

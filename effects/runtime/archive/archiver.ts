@@ -22,6 +22,7 @@ import { type Mark, MAX_MARKS } from "../../../core/marks/mark.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { type Cancel, type Clock, wait } from "../../base/clock/clock.ts";
 import { codeOf, describeFileError } from "../../base/input/file_error.ts";
+import { Problem } from "../../base/problem.ts";
 import type { ReplyTrail } from "../../machine/marks/reply_trail.ts";
 import { readChoice } from "../../machine/marks/keep_state.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -147,6 +148,8 @@ export class Archiver<Command, Reply, Query, Answer> {
   /** The folder of this cluster, once the node has applied the entry that names it. */
   #folder: string | null = null;
   #opening: Promise<void> | null = null;
+  /** The reach of a folder that has turned out to hold another history of this cluster. */
+  #foreignReach = Infinity;
 
   /** The last entry that the node has applied. */
   #collected: number;
@@ -252,6 +255,7 @@ export class Archiver<Command, Reply, Query, Answer> {
     this.#release();
     this.#collectMark(MARK_DELAY_MS);
     if (this.#folder === null && !this.#findFolder()) return;
+    this.#checkHistory();
     if (this.#upkeep.stalledMs > ABANDON_MS) this.#abandonCapture();
     const now = this.#parts.clock.now();
     if (this.#upkeep.running !== null || now < this.#retryAt) return;
@@ -341,17 +345,29 @@ export class Archiver<Command, Reply, Query, Answer> {
     return true;
   }
 
+  /** A leader has every committed entry, unless all data directories were set back, as by snapshots of their volumes. */
+  #checkHistory(): void {
+    const { log, role } = this.#parts.engine.node;
+    if (role !== "leader" || this.#written <= log.last.index || this.#foreignReach < Infinity) return;
+    this.#foreignReach = this.#written;
+    this.#reach = 0;
+    this.#opening = null;
+    this.#upkeepAt = 0;
+  }
+
   /** Continues where the files of any node end. */
   #open(folder: string): Promise<void> {
     const open = async (): Promise<void> => {
       await ensureFolder(folder);
       const listing = listingOf(await fs.promises.readdir(folder));
+      if (reachOf(listing) >= this.#foreignReach) throw new Problem(describeOtherHistory(folder));
+      this.#foreignReach = Infinity;
       const base = listing.bases.at(-1);
       this.#base = base ? { ...base, bytes: (await fs.promises.stat(join(folder, base.name))).size } : NO_BASE;
       this.#gapEnd = 0;
       this.#written = reachOf(listing);
       this.#marks = this.#marks.filter(({ index }) => index > this.#written);
-      this.#marked = Math.max(this.#marked, this.#written);
+      this.#marked = Math.max(this.#marks.at(-1)?.index ?? 0, this.#written);
       this.#reach = 0;
       this.#updateReach();
       if (this.#released > this.#written) this.#scheduleWrite();
@@ -638,6 +654,11 @@ export class Archiver<Command, Reply, Query, Answer> {
       yield next.value;
     }
   }
+}
+
+function describeOtherHistory(folder: string): string {
+  return "it has entries that the cluster lacks, so the data directories were replaced by older copies. " +
+    `Move ${folder} to another directory, and a new archive begins`;
 }
 
 function headerOf(folder: string, { first, last }: Pick<Span, "first" | "last">): Bytes {
