@@ -45,13 +45,14 @@ export class StallWatch {
   }
 
   #checkDelays(): void {
-    const { delays: { applyingMs, syncingMs }, engine: { node }, journal, settings } = this.#parts;
+    const { applier, delays: { applyingMs, syncingMs }, engine: { node }, journal, settings } = this.#parts;
     const limitMs = THRESHOLDS.totalDelayMs + hiddenBlockMs(settings);
     // An fsync is otherwise recorded when it returns, which a failing disk may never do.
     if (syncingMs >= limitMs) {
       journal.recordOngoing({ type: "SlowDisk", leader: node.role === "leader", slowestMs: syncingMs }, syncingMs);
     }
-    if (applyingMs >= limitMs) journal.recordOngoing({ type: "SlowApply" }, applyingMs);
+    // A state that awaits a repair is not slow, and has an alarm of its own.
+    if (applyingMs >= limitMs && applier.corruption === null) journal.recordOngoing({ type: "SlowApply" }, applyingMs);
   }
 
   #checkWrites(now: number): void {
