@@ -25,6 +25,8 @@ export interface Batch {
   readonly last: number;
   /** The size of their data, or more. */
   readonly bytes: number;
+  /** Whether the first entry has a timestamp or changes the members, so that a replay to a time may end before it. */
+  readonly isBoundary: boolean;
   readonly before: Results;
   readonly after: Results;
 }
@@ -50,7 +52,8 @@ export class Backlog {
     if (entries.length === 0) return;
     if (this.#memory > MAX_BYTES) this.dropThrough(Infinity);
     const first = entries[0].index;
-    const batch = { entries, first, last: first + entries.length - 1, bytes, before, after };
+    const isBoundary = isConfChange(entries[0]) || isStamped(entries[0].data);
+    const batch = { entries, first, last: first + entries.length - 1, bytes, isBoundary, before, after };
     this.#batches.push(batch);
     this.#memory += memoryOf(batch);
   }
@@ -89,9 +92,10 @@ export class Backlog {
 
 /** For entries from the log, whose results the node no longer knows. */
 export function batchesOf(entries: readonly Entry[]): readonly Batch[] {
+  const unknown = { isBoundary: false, before: NO_RESULTS, after: NO_RESULTS };
   return entries.map((entry) => {
     const { data, index } = entry;
-    return { entries: [entry], first: index, last: index, bytes: data.length, before: NO_RESULTS, after: NO_RESULTS };
+    return { entries: [entry], first: index, last: index, bytes: data.length, ...unknown };
   });
 }
 
@@ -109,14 +113,16 @@ function runOf(batches: readonly Batch[], allAbandoned: readonly number[]): Run 
   const [{ before, first }] = batches;
   const rows: Point[] = [];
   const replies: Point[] = before.replies === null ? [] : [{ index: first - 1, hash: before.replies }];
-  for (const [i, { after, last: index }] of batches.entries()) {
-    // A replay to a time ends before a timestamp, so other results would only take space.
-    const next = batches.at(i + 1)?.entries[0];
-    if (next !== undefined && !isConfChange(next) && !isStamped(next.data)) continue;
+  const entries = new Array<Entry>(batches[batches.length - 1].last + 1 - first);
+  for (let i = 0; i < batches.length; i++) {
+    const batch = batches[i];
+    for (let j = 0; j < batch.entries.length; j++) entries[batch.first - first + j] = batch.entries[j];
+    // Other results would only take space.
+    if (i + 1 < batches.length && !batches[i + 1].isBoundary) continue;
+    const { after, last: index } = batch;
     if (after.rows !== null) rows.push({ index, hash: after.rows });
     if (after.replies !== null) replies.push({ index, hash: after.replies });
   }
-  const entries = new Array<Entry>().concat(...batches.map((batch) => batch.entries));
   const abandoned = allAbandoned.filter((index) => first <= index && index < first + entries.length);
   return { entries, rows, replies, marks: [], abandoned };
 }
