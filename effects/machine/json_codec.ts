@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
+import { Slab } from "../wire/slab.ts";
 import { type Codec, type SchemaCodec, withCommandVariant, withSchema, withType } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
 import { findJsonLoss, findUnrestored } from "./values/json_loss.ts";
@@ -11,6 +12,8 @@ import { encodeOutput, isStandardSchema, type StandardSchema, validate } from ".
 const MEDIA_TYPE = "application/json";
 
 const ENCODER = new TextEncoder();
+/** Only raftfold gets the bytes of a command, and it copies them at once. */
+const COMMANDS = new Slab();
 const LENIENT_DECODER = new TextDecoder();
 const STRICT_DECODER = new TextDecoder("utf-8", { fatal: true });
 
@@ -76,17 +79,22 @@ function codecOfSchema(schema: StandardSchema): Codec<unknown> {
   return withSchema({ mediaType: MEDIA_TYPE, encode, decode });
 }
 
-function encodeJson(output: unknown, onConverted?: () => void): Uint8Array {
-  const text = JSON.stringify(output);
+function encodeJson(output: unknown): Uint8Array {
+  return ENCODER.encode(toJson(output));
+}
+
+/** Returns "" for undefined. */
+function toJson(output: unknown, onConverted?: () => void): string {
+  const text = JSON.stringify(output) ?? "";
   if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
   refuse(output === undefined ? null : findJsonLoss(output, "declared", onConverted));
-  return ENCODER.encode(text);
+  return text;
 }
 
 /** Only a decoded copy shows whether the type restores what `toJSON` has converted. */
 function encodeCommand(command: unknown, output: unknown, decode: Codec<unknown>["decode"]): Uint8Array {
   let hasConverted = false;
-  const bytes = encodeJson(output, () => hasConverted = true);
+  const bytes = COMMANDS.encode(toJson(output, () => hasConverted = true));
   const decoded = hasConverted ? decode(bytes) : null;
   if (decoded !== null && E.isRight(decoded)) refuse(findUnrestored(command, decoded.right));
   return bytes;
@@ -116,8 +124,8 @@ function decodeUtf8(bytes: Uint8Array): string {
  */
 const MAX_DEPTH = 500;
 
-function isTooDeep(text: string | undefined): boolean {
-  if (text === undefined || text.length <= 2 * MAX_DEPTH) return false;
+function isTooDeep(text: string): boolean {
+  if (text.length <= 2 * MAX_DEPTH) return false;
   // Counting is many times faster than the scan below, and rules out most long values.
   if (countOf("[", text) + countOf("{", text) <= MAX_DEPTH) return false;
   let depth = 0;

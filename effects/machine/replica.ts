@@ -1,11 +1,13 @@
 // The user's state machine, as the log sees it. Every method throws if the machine or one of its codecs fails.
 import { equalBytes } from "../../core/bytes.ts";
 import { type Bytes, type Entry, NO_BYTES } from "../../core/entry.ts";
+import { E } from "../../core/fp_ts.ts";
 import { orNull } from "../base/or_null.ts";
 import type { Codec } from "./codec.ts";
 import { EXACT_INITIAL, exactInitialOf, oldInitialOf } from "./initial.ts";
 import { logCodec, orThrow, STATE_ENCODING } from "./machine_codecs.ts";
 import type { HostMachine } from "./machine_types.ts";
+import { ReadBacks } from "./read_backs.ts";
 import { defaultCodec } from "./values/codecs.ts";
 import { copyValue } from "./values/copy.ts";
 import type { Copied } from "./values/copier.ts";
@@ -65,6 +67,7 @@ export class MachineReplica<State = unknown> implements Replica<State> {
   readonly #report: ReportValue | null;
   /** Null if the machine has a `stateCodec`, because only that knows what it can hold. */
   readonly #watch: StateWatch | null;
+  readonly #readBacks = new ReadBacks<unknown>();
   readonly #reported = new Set<string>();
   #oldInitial: Bytes | null;
   /** The size of the state when it was last encoded. */
@@ -108,13 +111,15 @@ export class MachineReplica<State = unknown> implements Replica<State> {
     if (data.length === 0) throw new Error("A command must encode to at least one byte.");
     if (equalBytes(data, EXACT_INITIAL)) throw new Error("The bytes of this command are reserved for raftfold.");
     // In the log, a command that cannot be decoded would stop every node.
-    if (this.#machine.commandCodec !== undefined) orThrow("The command", this.#commandCodec.decode(data));
+    if (this.#machine.commandCodec === undefined) return data;
+    this.#readBacks.add(data, E.right(orThrow("The command", this.#commandCodec.decode(data))));
     return data;
   }
 
   apply({ data, index }: Entry): unknown {
     try {
-      return this.applyDecoded(orThrow("The command", this.#commandCodec.decode(data)), index);
+      const decoded = this.#readBacks.take(data) ?? this.#commandCodec.decode(data);
+      return this.applyDecoded(orThrow("The command", decoded), index);
     } catch (cause) {
       throw new Error(`The machine failed at entry ${index}: ${cause}`, { cause });
     }
@@ -168,6 +173,7 @@ export class MachineReplica<State = unknown> implements Replica<State> {
   }
 
   tick(ms: number): void {
+    this.#readBacks.tick();
     const found = this.#watch?.tick(this.state, ms) ?? null;
     if (found !== null) this.#report?.(`The next snapshot will fail, because ${found}. ${STATE_ENCODING.advice}`);
   }

@@ -2,6 +2,8 @@
 // bytes.
 import type { Bytes } from "../../core/entry.ts";
 
+const ENCODER = new TextEncoder();
+
 /** A slab stays in memory while any array in it is reachable, so use it only for arrays with similar lifetimes. */
 export class Slab {
   readonly #size: number;
@@ -18,6 +20,16 @@ export class Slab {
     const copy = this.allocate(to - from);
     copy.set(to - from === bytes.length ? bytes : bytes.subarray(from, to));
     return copy;
+  }
+
+  /** Encodes `text` as UTF-8. */
+  encode(text: string): Bytes {
+    const maxBytes = 3 * text.length;
+    if (maxBytes > this.#size >> 3) return ENCODER.encode(text);
+    const room = this.allocate(maxBytes);
+    const { written } = ENCODER.encodeInto(text, room);
+    this.#free += maxBytes - written;
+    return room.subarray(0, written);
   }
 
   /** Allocates `length` zeroed bytes. */

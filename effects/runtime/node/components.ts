@@ -302,6 +302,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       applier,
       arrivals,
       cluster,
+      coding: applier.commands,
       disk,
       machine,
       releases,
@@ -312,9 +313,9 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     const writes = new Writes({
       ...context,
       cluster,
+      coding: applier.commands,
       disk,
       gate,
-      machine,
       persistence,
       probes,
       queue,

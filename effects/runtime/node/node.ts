@@ -329,6 +329,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine {
       parts.requests.noteLeader(now);
       parts.earlyCommands.review();
       parts.writes.expire(now);
+      parts.applier.commands.tick();
       parts.reads.expire(now);
       parts.gate.expire(now);
       parts.transfers.expire(now);

@@ -19,13 +19,13 @@ import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch } from "./apply_batch.ts";
 import { recordUpdateIn } from "../state/record_codec.ts";
 import type { Abilities, Engine } from "../state/engine.ts";
-import type { MachineVersions } from "../../../machine/managed.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { Meters } from "../contract/settings.ts";
-import { type Codec, StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
+import { StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
 import { deleteSnapshot, loadSnapshot, type NoRoom } from "./load_snapshot.ts";
 import { QueryGate } from "./query_gate.ts";
+import { CommandCoding } from "./command_coding.ts";
 import { CommittedQueue } from "./committed_queue.ts";
 import type { ApplyObserver, ReplayCheck } from "./apply_observer.ts";
 
@@ -120,6 +120,7 @@ interface Suspension {
 /** Owns access to the state machine. */
 export class Applier<Command, Reply, Query, Answer> {
   readonly #parts: ApplierParts<Command, Reply, Query, Answer>;
+  readonly commands: CommandCoding<Command>;
   readonly #codec: StateMachine<Command, Reply>["codec"];
   readonly #gate: QueryGate;
   readonly #slice: TimeSlice;
@@ -160,7 +161,9 @@ export class Applier<Command, Reply, Query, Answer> {
   /** `index` is the state machine's applied index. */
   constructor(parts: ApplierParts<Command, Reply, Query, Answer>, index: number) {
     this.#parts = parts;
-    this.#codec = codecInForce(parts.machine.codec, parts.abilities.machine.managed?.versions ?? null);
+    const { command, reply } = parts.machine.codec;
+    this.commands = new CommandCoding(command, parts.abilities.machine.managed?.versions ?? null);
+    this.#codec = { reply, command: { encode: command.encode, decode: this.commands.decode } };
     this.#gate = new QueryGate(parts.clock);
     this.#slice = new TimeSlice(parts.clock);
     this.#index = index;
@@ -630,14 +633,4 @@ export class Applier<Command, Reply, Query, Answer> {
     this.#runAtRest();
     this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
   }
-}
-
-/** Each entry is decoded by the version that is in force at its index. */
-function codecInForce<Command, Reply>(
-  codec: StateMachine<Command, Reply>["codec"],
-  versions: MachineVersions | null,
-): StateMachine<Command, Reply>["codec"] {
-  if (versions === null) return codec;
-  const decode: Codec<Command>["decode"] = (data) => (versions.codec() as Codec<Command>).decode(data);
-  return { reply: codec.reply, command: { encode: codec.command.encode, decode } };
 }

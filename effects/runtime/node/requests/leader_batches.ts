@@ -1,21 +1,20 @@
 // Builds a leader's next batch from its own proposals and those that its followers have forwarded, and appends it. `writes.ts`
 // describes the whole path of a write.
 import * as E from "fp-ts/lib/Either.js";
-import { type Bytes, NO_BYTES, type Proposal } from "../../../../core/entry.ts";
+import type { Proposal } from "../../../../core/entry.ts";
 import type { PeerAdmission } from "../peers/admission.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import type { AppendResult, NodeContext } from "../state/engine.ts";
 import type { ManagedMachine } from "../../../machine/managed.ts";
 import type { Batch } from "./forwarded_proposals.ts";
 import { switchesIn } from "../state/switch_entries.ts";
-import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { Stamping } from "./stamping.ts";
 import type { PendingProposal } from "./write_queue.ts";
-import { emptyIfUndecodable } from "./undecodable_commands.ts";
+import type { CommandCoding } from "../replica/command_coding.ts";
 
-export interface LeaderBatchesParts<Command, Reply> extends NodeContext {
+export interface LeaderBatchesParts<Command> extends NodeContext {
   readonly releases: { holdsCommands(): boolean } | undefined;
-  readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
+  readonly coding: CommandCoding<Command>;
   readonly cluster: PeerAdmission;
   readonly disk: Pick<DiskWatch, "directory" | "isDispensable" | "logFits" | "peerHasRoom" | "rationLog">;
   readonly stamping: Stamping;
@@ -55,14 +54,14 @@ function originalBatches<Reply>(proposals: Batch<Reply>): readonly Batch<Reply>[
 }
 
 export class LeaderBatches<Command, Reply> {
-  readonly #parts: LeaderBatchesParts<Command, Reply>;
+  readonly #parts: LeaderBatchesParts<Command>;
   readonly #own: OwnOutcomes<Reply>;
   readonly #managed: ManagedMachine | null;
   /** Followers' batches that wait to join the next one. */
   readonly #received: Submission[] = [];
   #isClosed = false;
 
-  constructor(parts: LeaderBatchesParts<Command, Reply>, own: OwnOutcomes<Reply>) {
+  constructor(parts: LeaderBatchesParts<Command>, own: OwnOutcomes<Reply>) {
     this.#parts = parts;
     this.#own = own;
     this.#managed = parts.abilities.machine.managed;
@@ -78,12 +77,8 @@ export class LeaderBatches<Command, Reply> {
     if (this.#isClosed) return Promise.resolve(E.left("SteppedDown"));
     // The sender has its own directory, so it can take over. Its clients only have to wait.
     if (this.#parts.disk.directory.refusesWrites()) return Promise.resolve(E.left("TransferInProgress"));
-    // A machine with versions checks them when it appends them, because the version may change until then.
-    const entries = this.#managed?.versions
-      ? forwarded
-      : forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
     this.#parts.engine.wake();
-    return new Promise((report) => this.#received.push({ entries, term, report }));
+    return new Promise((report) => this.#received.push({ entries: forwarded, term, report }));
   }
 
   close(): void {
@@ -168,9 +163,6 @@ export class LeaderBatches<Command, Reply> {
 
   /** Replaces each forwarded command that the version in force cannot decode, because it would stop every node. */
   #readable({ entries, ...rest }: Submission): Submission {
-    const versions = this.#managed?.versions ?? null;
-    if (versions === null) return { entries, ...rest };
-    const inForce = { encode: () => NO_BYTES, decode: (data: Bytes) => versions.codec().decode(data) };
-    return { entries: entries.map((entry) => emptyIfUndecodable(inForce, entry)), ...rest };
+    return { entries: entries.map(this.#parts.coding.emptyIfUndecodable), ...rest };
   }
 }

@@ -23,7 +23,7 @@ import type { Codec, StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { type NextFieldsParts, whyForNextRelease } from "./next_fields.ts";
 import { WaitingProposals } from "./waiting_proposals.ts";
-import { encodeAndVerify } from "./undecodable_commands.ts";
+import type { CommandCoding } from "../replica/command_coding.ts";
 import { Merger, type OutcomeWaiter } from "./merger.ts";
 
 /** Derives a client's result from an entry's outcome. */
@@ -41,6 +41,7 @@ interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly cluster: NextFieldsParts["cluster"];
   readonly releases: { whyNotReleased(command: unknown): string | null } | undefined;
   readonly machine: Pick<StateMachine<Command, Reply>, "codec" | "mayGrow" | "merging">;
+  readonly coding: CommandCoding<Command>;
   readonly arrivals: Arrivals;
   readonly disk: Pick<DiskWatch, "directory" | "fits" | "whyFull">;
   readonly requests: Requests;
@@ -93,8 +94,8 @@ export class WriteQueue<Command, Reply> {
 
   /** Encodes a command, checking that it decodes again and fits the size limit. */
   encode(command: Command): Either<ProposeError, Bytes> {
-    const { machine, requests: { rejected }, settings } = this.#parts;
-    const encoded = encodeAndVerify(machine.codec.command, command);
+    const { coding, requests: { rejected }, settings } = this.#parts;
+    const encoded = coding.encode(command);
     if (E.isLeft(encoded)) return E.left(rejected("InvalidRequest", encoded.left));
     return encoded.right.length > settings.maxCommandBytes ? E.left(rejected("TooLarge")) : encoded;
   }

@@ -40,7 +40,7 @@ import { LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queu
 import { BatchWindow } from "./batch_window.ts";
 import { LeaderBatches, type LeaderBatchesParts } from "./leader_batches.ts";
 
-interface WritesParts<Command, Reply> extends LeaderBatchesParts<Command, Reply> {
+interface WritesParts<Command, Reply> extends LeaderBatchesParts<Command> {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
   readonly gate: Pick<ResultGate, "limit">;
