@@ -2,6 +2,7 @@
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { isInstance } from "../../../base/realm.ts";
 import { refusal } from "./errors.ts";
+import { withExactArrays } from "./node_sqlite.ts";
 import { whyDateFormatIsRefused, whyModifierIsRefused, whyTimeIsRefused } from "./portability.ts";
 import type { SqlValue } from "./values.ts";
 
@@ -33,7 +34,8 @@ export function zoneRefusal(): Error {
 
 /** Shared by all connections of a thread. It holds no data, and is never closed. */
 let untouched: DatabaseSync | null = null;
-const statements = new Map<string, StatementSync>();
+/** For each function, its statements by the number of arguments. */
+const STATEMENTS = new Map<string, StatementSync[]>(DATE_FUNCTIONS.map((name) => [name, []]));
 
 /** The parts of a connection that the date functions need. */
 interface Caller {
@@ -59,34 +61,38 @@ function withLogTime(name: string, given: readonly SqlValue[], caller: Caller): 
   const first = name === "strftime" ? 1 : 0;
   if (first === 1 && caller.mayStore) caller.objectTo(whyDateFormatIsRefused(textOf(given[0] ?? null)));
   if (given.length === first) return [...given, now()];
-  return given.flatMap((value, i) => {
-    if (i < first || value === null) return [value];
+  const values: SqlValue[] = [];
+  for (const [i, value] of given.entries()) {
     const isTime = i === first || name === "timediff";
-    const text = textOf(value).toLowerCase();
-    if (ZONE_MODIFIERS.includes(text)) throw zoneRefusal();
-    // SQLite ignores what follows a NUL.
-    const word = text.split("\0", 1)[0];
-    if (ZONE_MODIFIERS.includes(word)) caller.objectTo(zoneRefusal().message);
-    if (caller.mayStore) caller.objectTo(isTime ? whyTimeIsRefused(word) : whyModifierIsRefused(word));
-    if (word === "now") return [now()];
+    const isNumericTime = isTime && (typeof value === "number" || typeof value === "bigint");
+    const word = i < first || value === null || isNumericTime ? "" : checkedWord(value, isTime, caller);
     // In place of a time, this modifier means "now" too.
-    return isTime && /^subsec(ond)?$/.test(word) ? [now(), word] : [value];
-  });
+    if (isTime && (word === "subsec" || word === "subsecond")) values.push(now(), word);
+    else values.push(word === "now" ? now() : value);
+  }
+  return values;
+}
+
+/** Returns a time or a modifier as SQLite compares it. Throws if it is not allowed. */
+function checkedWord(value: SqlValue, isTime: boolean, caller: Caller): string {
+  const text = textOf(value).toLowerCase();
+  if (ZONE_MODIFIERS.includes(text)) throw zoneRefusal();
+  // SQLite ignores what follows a NUL.
+  const word = text.includes("\0") ? text.split("\0", 1)[0] : text;
+  if (ZONE_MODIFIERS.includes(word)) caller.objectTo(zoneRefusal().message);
+  if (caller.mayStore) caller.objectTo(isTime ? whyTimeIsRefused(word) : whyModifierIsRefused(word));
+  return word;
 }
 
 /** SQLite reads a blob as text here. */
 function textOf(value: SqlValue): string {
+  if (typeof value === "string") return value;
   return isInstance(value, Uint8Array) ? new TextDecoder().decode(value) : String(value);
 }
 
 function evaluate(name: string, values: readonly SqlValue[]): SqlValue {
-  const text = `SELECT ${name}(${values.map(() => "?").join()}) AS value`;
-  let statement = statements.get(text);
-  if (statement === undefined) {
-    untouched ??= new DatabaseSync(":memory:");
-    statement = untouched.prepare(text);
-    statement.setReadBigInts(true);
-    statements.set(text, statement);
-  }
-  return statement.get(...values)?.value as SqlValue;
+  const statements = STATEMENTS.get(name) ?? [];
+  untouched ??= new DatabaseSync(":memory:");
+  statements[values.length] ??= withExactArrays(untouched.prepare(`SELECT ${name}(${values.map(() => "?").join()})`));
+  return (statements[values.length].get(...values) as unknown as SqlValue[])[0];
 }
