@@ -7,12 +7,14 @@ import { HEADER, HEADER_WITH_FIELDS, isTagged } from "./format.ts";
 import { invalid, Unpacker } from "./unpacker.ts";
 
 const NEWLINE = 0x0a;
+/** A larger chunk is read in pieces, because its text might not fit into one string. */
+const MAX_PIECE_BYTES = 1 << 20;
 /** It always gets whole lines, so no character is split. */
 const DECODER = new TextDecoder();
 
 /** Throws if `data` is invalid. The error does not quote it. */
 export function decodeValue(data: Bytes): unknown {
-  if (!isTagged(data)) return parseLine(data);
+  if (!isTagged(data)) return parseLine(DECODER.decode(data));
   const decoder = new ValueDecoder();
   decoder.write(data);
   return decoder.end();
@@ -30,38 +32,40 @@ export class ValueDecoder {
   write(chunk: Bytes): void {
     if (chunk.length === 0) return;
     this.#isTagged ??= isTagged(chunk);
-    const rest = this.#isTagged ? this.#readLines(chunk) : chunk;
-    if (rest.length > 0) this.#pending.push(new Uint8Array(rest));
+    for (let at = 0; at < chunk.length; at += MAX_PIECE_BYTES) {
+      const piece = chunk.subarray(at, at + MAX_PIECE_BYTES);
+      const rest = this.#isTagged ? this.#readLines(piece) : piece;
+      if (rest.length > 0) this.#pending.push(new Uint8Array(rest));
+    }
   }
 
   /** Reads the lines that end in `chunk`, and returns the bytes after the last one. */
   #readLines(chunk: Bytes): Bytes {
-    let start = 0;
-    for (let newline = chunk.indexOf(NEWLINE); newline >= 0; newline = chunk.indexOf(NEWLINE, start)) {
-      const ending = chunk.subarray(start, newline + 1);
-      this.#readLine(this.#pending.length === 0 ? ending : concatBytes([...this.#pending, ending]));
-      this.#pending = [];
-      start = newline + 1;
-    }
-    return chunk.subarray(start);
+    const end = chunk.lastIndexOf(NEWLINE) + 1;
+    if (end === 0) return chunk;
+    const ending = chunk.subarray(0, end - 1);
+    // Splitting text is many times faster than searching bytes.
+    const text = DECODER.decode(this.#pending.length === 0 ? ending : concatBytes([...this.#pending, ending]));
+    this.#pending = [];
+    for (const line of text.split("\n")) this.#readLine(line);
+    return chunk.subarray(end);
   }
 
   end(): unknown {
-    if (!this.#isTagged) return parseLine(concatBytes(this.#pending));
+    if (!this.#isTagged) return parseLine(DECODER.decode(concatBytes(this.#pending)));
     if (this.#pending.length > 0) throw invalid("it is truncated");
     return this.#unpacker.result();
   }
 
-  #readLine(line: Bytes): void {
+  #readLine(line: string): void {
     if (this.#hasHeader) return this.#unpacker.read(parseLine(line));
-    const header = DECODER.decode(line);
+    const header = `${line}\n`;
     if (header !== HEADER && header !== HEADER_WITH_FIELDS) throw invalid("it has an unknown format");
     this.#hasHeader = true;
   }
 }
 
-function parseLine(line: Bytes): unknown {
-  const text = DECODER.decode(line);
+function parseLine(text: string): unknown {
   try {
     return parseJson(text);
   } catch {

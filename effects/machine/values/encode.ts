@@ -35,7 +35,8 @@ export function* encodeInSteps(root: unknown, encoding: Encoding): Generator<voi
         yield;
       }
     }
-    chunks.push(concatBytes(lines.map((line) => toJsonBytes(line, "\n"))));
+    const encoded = lines.map((line) => toJsonBytes(line, "\n"));
+    chunks.push(encoded.length === 1 ? encoded[0] : concatBytes(encoded));
     yield;
   }
   return [ENCODER.encode(packer.hasArrayFields ? HEADER_WITH_FIELDS : HEADER), ...chunks];
