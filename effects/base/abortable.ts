@@ -61,18 +61,32 @@ export function abortable<A>(
   generate: (signal: AbortSignal) => AsyncGenerator<A, void, void>,
   signals: Signals,
 ): AsyncIterable<A> {
+  return selfEnding((ending) => thenAbort(generate(ending.signal), ending), signals);
+}
+
+async function* thenAbort<A>(
+  items: AsyncGenerator<A, void, void>,
+  ending: AbortController,
+): AsyncGenerator<A, void, void> {
+  try {
+    yield* items;
+  } finally {
+    ending.abort();
+  }
+}
+
+/** Like `abortable`, but adds no cost to an item. The generator must abort `ending` when it ends by itself. */
+export function selfEnding<A>(
+  generate: (ending: AbortController) => AsyncGenerator<A, void, void>,
+  signals: Signals,
+): AsyncIterable<A> {
   return {
     [Symbol.asyncIterator]() {
       const ended = new AbortController();
-      const release = follow(ended, signals);
-      const events = generate(ended.signal);
-      const releaseIfDone = ({ done }: IteratorResult<A>): void => done ? release() : undefined;
+      follow(ended, signals);
+      const events = generate(ended);
       return {
-        next() {
-          const next = events.next();
-          next.then(releaseIfDone, release);
-          return next;
-        },
+        next: () => events.next(),
         return() {
           ended.abort();
           return events.return();

@@ -5,6 +5,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, isConfChange } from "../../../../core/entry.ts";
 import { managedOf } from "../../../machine/abilities.ts";
+import { copyValue } from "../../../machine/values/copy.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import { switchIn } from "../state/switch_entries.ts";
@@ -121,14 +122,24 @@ export class ChangeHistory<Command, Reply> {
   /** Returns the change at `index`, which must be in `(first, last]`, or null if the entry changed nothing. */
   at(index: number): Change<Command, Reply> | null {
     const recent = this.#recent[index % CACHE_SIZE];
-    if (recent?.index === index) return recent;
+    if (recent?.index === index) return this.#copy === undefined ? recent : this.#copyOf(recent);
     const read = this.#read(index);
     const expired = this.#copied(this.#expired?.get(index));
     const hasExpired = read !== null && read.type !== "Missed" && expired !== undefined;
     const change = hasExpired ? { ...read, expired } : read;
-    // Only the codec can copy a command that is an instance of a class, so each watcher decodes its own.
-    if (change !== null && this.#copy === undefined) this.#recent[index % CACHE_SIZE] = change;
+    if (change === null) return null;
+    if (this.#copy === undefined) return this.#recent[index % CACHE_SIZE] = change;
+    // Only the codec can copy a command that is an instance of a class, so each watcher then decodes its own.
+    const { copy, isStorable } = copyValue(change);
+    if (isStorable) this.#recent[index % CACHE_SIZE] = copy;
     return change;
+  }
+
+  /** Copying each part is much faster than copying the event, because most parts are flat. */
+  #copyOf(change: Change<Command, Reply>): Change<Command, Reply> {
+    const copy: Record<string, unknown> = { ...change };
+    for (const key in copy) copy[key] = this.#copied(copy[key]);
+    return copy as Change<Command, Reply>;
   }
 
   #copied<A>(value: A): A {

@@ -2,7 +2,7 @@
 // log on demand. If the log was compacted in the meantime, the watcher gets a snapshot or a gap event.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { abortable } from "../../../base/abortable.ts";
+import { selfEnding } from "../../../base/abortable.ts";
 import { type Clock, TimeSlice, wait } from "../../../base/clock/clock.ts";
 import { Problem } from "../../../base/problem.ts";
 import { LogTime } from "../../session/log_time.ts";
@@ -41,54 +41,72 @@ export function watch<Command, Reply, Query, Answer>(
 ): AsyncIterable<WatchEvent<Command, Reply>> {
   const monitor = MONITORS.get(parts.history) ?? new StallMonitor(parts);
   MONITORS.set(parts.history, monitor);
-  return abortable(async function* (cancelled) {
-    const stalled = new AbortController();
-    const ended = AbortSignal.any([cancelled, stalled.signal]);
-    const unsubscribe = monitor.subscribe((message) => failOnStall && stalled.abort(new Problem(message)));
-    ended.addEventListener("abort", () => {
-      unsubscribe(); // The consumer may never resume the generator.
-      parts.history.wake();
-    }, { once: true });
-    try {
-      yield* new Watcher(parts, snapshot, ended).eventsAfter(after, after === 0 ? undefined : epoch);
-      if (!cancelled.aborted) stalled.signal.throwIfAborted();
-    } finally {
-      unsubscribe();
-    }
-  }, [parts.stopping, signal]);
+  const options = { after, epoch: after === 0 ? undefined : epoch, failOnStall, wantsSnapshot: snapshot };
+  return selfEnding((ending) => new Watcher(parts, options, ending).events(monitor), [parts.stopping, signal]);
 }
+
+interface WatcherOptions {
+  readonly after: number;
+  readonly epoch: number | undefined;
+  readonly failOnStall: boolean;
+  readonly wantsSnapshot: boolean;
+}
+
+/** A watcher that keeps up waits after each batch. One that does not reads the clock after this many entries. */
+const ENTRIES_PER_CLOCK_READ = 64;
 
 class Watcher<Command, Reply, Query, Answer> {
   readonly #parts: WatchParts<Command, Reply, Query, Answer>;
-  readonly #wantsSnapshot: boolean;
+  readonly #options: WatcherOptions;
+  readonly #ending: AbortController;
   readonly #signal: AbortSignal;
+  /** Reading `aborted` is slow in Deno. */
+  #hasEnded = false;
 
-  constructor(parts: WatchParts<Command, Reply, Query, Answer>, wantsSnapshot: boolean, signal: AbortSignal) {
+  constructor(parts: WatchParts<Command, Reply, Query, Answer>, options: WatcherOptions, ending: AbortController) {
     this.#parts = parts;
-    this.#wantsSnapshot = wantsSnapshot;
-    this.#signal = signal;
+    this.#options = options;
+    this.#ending = ending;
+    this.#signal = ending.signal;
   }
 
-  async *eventsAfter(after: number, epoch?: number): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
+  /** It is one generator, because each one that passes an event on costs as much as all the rest. */
+  async *events(monitor: StallMonitor): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
     const { applier, clock, gate, history } = this.#parts;
-    while (applier?.isWithheld && !this.#signal.aborted) await history.nextApplied();
-    let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
-    const slice = new TimeSlice(clock);
-    while (!this.#signal.aborted) {
-      const last = Math.min(history.last, gate?.limit ?? Infinity);
-      if (position >= last || history.last < history.first || applier?.isWithheld) {
-        await history.nextApplied();
-        slice.restart();
-      } else if (position < history.first) {
-        for await (const event of this.#gapEvents()) {
-          yield this.#withEpoch(event);
-          position = event.index;
+    const { after, epoch, failOnStall } = this.#options;
+    if (this.#signal.aborted) return;
+    let stall: Problem | null = null;
+    const unsubscribe = monitor.subscribe((message) => failOnStall && this.#ending.abort(stall = new Problem(message)));
+    this.#signal.addEventListener("abort", () => {
+      this.#hasEnded = true;
+      unsubscribe(); // The consumer may never resume the generator.
+      history.wake();
+    }, { once: true });
+    try {
+      while (applier?.isWithheld && !this.#hasEnded) await history.nextApplied();
+      let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
+      const slice = new TimeSlice(clock);
+      let count = 0;
+      while (!this.#hasEnded) {
+        const last = Math.min(history.last, gate?.limit ?? Infinity);
+        if (position >= last || history.last < history.first || applier?.isWithheld) {
+          await history.nextApplied();
+          count = 0;
+        } else if (position < history.first) {
+          for await (const event of this.#gapEvents()) {
+            yield this.#withEpoch(event);
+            position = event.index;
+          }
+        } else {
+          const change = history.at(++position);
+          if (change !== null) yield this.#withEpoch(change);
+          if (++count === ENTRIES_PER_CLOCK_READ) slice.restart();
+          else if (count % ENTRIES_PER_CLOCK_READ === 0 && slice.isOver) await slice.pause();
         }
-      } else {
-        const change = history.at(++position);
-        if (change !== null) yield this.#withEpoch(change);
-        if (slice.isOver) await slice.pause();
       }
+      if (stall !== null) throw stall;
+    } finally {
+      this.#ending.abort();
     }
   }
 
@@ -112,7 +130,7 @@ class Watcher<Command, Reply, Query, Answer> {
   async *#gapEvents(): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
     const { clock, gate, history, snapshots } = this.#parts;
     const confirmed = gate?.follow();
-    const file = this.#wantsSnapshot ? await snapshots.fileWith(history.first) : O.none;
+    const file = this.#options.wantsSnapshot ? await snapshots.fileWith(history.first) : O.none;
     if (O.isNone(file)) return yield { type: "Missed", index: history.last };
     if (confirmed === undefined || E.isRight(await confirmed({ signal: this.#signal }))) {
       return yield* snapshotEvent(file.value);
