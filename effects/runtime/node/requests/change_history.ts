@@ -137,9 +137,10 @@ export class ChangeHistory<Command, Reply> {
 
   /** Copying each part is much faster than copying the event, because most parts are flat. */
   #copyOf(change: Change<Command, Reply>): Change<Command, Reply> {
-    const copy: Record<string, unknown> = { ...change };
-    for (const key in copy) copy[key] = this.#copied(copy[key]);
-    return copy as Change<Command, Reply>;
+    const copy = { ...change };
+    const parts: Record<string, unknown> = copy;
+    for (const key in parts) parts[key] = this.#copied(parts[key]);
+    return copy;
   }
 
   #copied<A>(value: A): A {
