@@ -80,6 +80,7 @@ import "../machine/define_machine_test.ts";
 import "../machine/former_hash_test.ts";
 import "../machine/json_codec_test.ts";
 import "../machine/note_test.ts";
+import "../machine/read_backs_test.ts";
 import "../machine/sqlite/drizzle_test.ts";
 import "../machine/sqlite/scrub_test.ts";
 import "../machine/sqlite/verify_test.ts";
