@@ -128,9 +128,8 @@ export class ChangeHistory<Command, Reply> {
     const hasExpired = read !== null && read.type !== "Missed" && expired !== undefined;
     const change = hasExpired ? { ...read, expired } : read;
     if (change === null) return null;
-    if (this.#copy === undefined) return this.#recent[index % CACHE_SIZE] = change;
     // Only the codec can copy a command that is an instance of a class, so each watcher then decodes its own.
-    const { copy, isStorable } = copyValue(change);
+    const { copy, isStorable } = this.#copy === undefined ? { copy: change, isStorable: true } : copyValue(change);
     if (isStorable) this.#recent[index % CACHE_SIZE] = copy;
     return change;
   }

@@ -76,7 +76,11 @@ class Watcher<Command, Reply, Query, Answer> {
     const { after, epoch, failOnStall } = this.#options;
     if (this.#signal.aborted) return;
     let stall: Problem | null = null;
-    const unsubscribe = monitor.subscribe((message) => failOnStall && this.#ending.abort(stall = new Problem(message)));
+    const unsubscribe = monitor.subscribe((message) => {
+      if (!failOnStall) return;
+      stall = new Problem(message);
+      this.#ending.abort();
+    });
     this.#signal.addEventListener("abort", () => {
       this.#hasEnded = true;
       unsubscribe(); // The consumer may never resume the generator.
