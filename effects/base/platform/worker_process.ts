@@ -40,6 +40,8 @@ export function serveIfChild(module: WorkerModule): void {
   const port = new WorkerPort(module, { receive: (reply) => process.send?.({ reply }), failed: end });
   process.on("message", (request) => port.post(request));
   process.on("disconnect", end);
+  // The parent may have ended while this module was loading, and the event is not repeated.
+  if (!process.connected) end();
   process.on("uncaughtException", end);
   // A terminal or a service manager signals the whole group, and the parent may still need the result.
   for (const signal of ["SIGINT", "SIGTERM"]) if (process.platform !== "win32") process.on(signal, () => {});

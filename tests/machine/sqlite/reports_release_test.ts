@@ -1,5 +1,6 @@
 // Reports end when they are aborted, and no reader lets the WAL grow unnoticed.
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
+import { fork } from "node:child_process";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
@@ -42,6 +43,17 @@ async function checkProcesses(command: readonly string[]): Promise<void> {
 
 Deno.test("an aborted report ends, also over a view", () =>
   checkProcesses([Deno.execPath(), "run", "-A", CONFIG, PROGRAM]));
+
+Deno.test("the process of a report ends if its parent has left while it was loading", async () => {
+  const main = pathOf("late_worker_program.ts");
+  const child = fork(main, ["--raftfold-machine_worker"], { stdio: ["ignore", "ignore", "ignore", "ipc"] });
+  child.disconnect();
+  try {
+    assertEquals(await waitFor("its end", () => child.signalCode ?? child.exitCode, { timeoutMs: 30_000 }), "SIGKILL");
+  } finally {
+    child.kill("SIGKILL");
+  }
+});
 
 Deno.test("without the permission to start a process, an aborted report keeps its slot, and the log says why", async () => {
   const flags = ["--no-prompt", "--allow-read", "--allow-write"];
