@@ -14,17 +14,21 @@ export interface MemberOptions {
   readonly addresses: { readonly peer: string; readonly http: string; readonly monitor: string };
   readonly migrations: readonly string[];
   readonly archive?: ArchiveOptions;
+  readonly integrityCheckMs?: number;
 }
 
 export type Request =
   | { readonly type: "propose"; readonly command: readonly Statement[]; readonly key?: string }
   | { readonly type: "report"; readonly text: string }
   | { readonly type: "add"; readonly id: number; readonly address: string }
+  | { readonly type: "remove"; readonly id: number }
   | { readonly type: "compact" | "digest" | "erase" | "pad" | "status" | "version" };
 
 const LONG = { timeoutMs: 1_000_000 };
 
-const { addresses, archive, directory, founders, id, migrations }: MemberOptions = JSON.parse(process.argv[2]);
+const { addresses, archive, directory, founders, id, integrityCheckMs, migrations }: MemberOptions = JSON.parse(
+  process.argv[2],
+);
 const database = sqliteMachineOf(scripted(...migrations), `${directory}/sqlite`);
 const node = await startNode({
   id,
@@ -33,8 +37,9 @@ const node = await startNode({
   storage: fileStorage(`${directory}/raft`),
   transport: tcpTransport({ listen: addresses.peer }),
   monitor: { listen: addresses.monitor },
-  archive,
+  ...archive && { archive }, // `bulk_cost.ts` also runs this program on releases without the option.
   stateMachine: database,
+  integrityCheckMs,
 });
 
 /** The worst values since the last request for the status. */
@@ -55,6 +60,8 @@ async function answer(request: Request): Promise<unknown> {
       return await database.report(node, request.text);
     case "add":
       return await node.changeMembers({ add: new Map([[request.id, request.address]]) }, LONG);
+    case "remove":
+      return await node.changeMembers({ remove: [request.id] }, LONG);
     case "pad":
       for (let i = 0; i < 12; i++) await Promise.all(Array.from({ length: 1_000 }, () => node.propose([], LONG)));
       return null;

@@ -55,7 +55,7 @@ export class Processes implements AsyncDisposable {
     });
   }
 
-  async start(id: number, migrations: readonly string[]): Promise<void> {
+  async start(id: number, migrations: readonly string[], overrides: Partial<MemberOptions> = {}): Promise<void> {
     const founders = Object.fromEntries([1, 2, 3].map((founder) => [founder, this.addresses[founder].peer]));
     const options: MemberOptions = {
       id,
@@ -64,6 +64,7 @@ export class Processes implements AsyncDisposable {
       addresses: this.addresses[id],
       migrations,
       archive: this.archive,
+      ...overrides,
     };
     const [program, ...args] = this.#commandOf(id);
     const child = spawnProcess(program, [...args, JSON.stringify(options)], {
@@ -73,7 +74,7 @@ export class Processes implements AsyncDisposable {
     this.children.set(id, child);
     const write = (line: string): void => void this.lines.push(`${id} ${line}`);
     this.#logs.push(linesOf(child.stderr).pipeTo(new WritableStream({ write })));
-    await this.until(`node ${id}`, () => this.status(id));
+    await this.until(`node ${id}`, () => this.status(id), 1_000_000);
   }
 
   async stop(id: number, signal: "SIGKILL" | "SIGTERM"): Promise<void> {
