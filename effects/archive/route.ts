@@ -10,7 +10,8 @@ import { codeOf, describeFileError } from "../base/input/file_error.ts";
 import { Problem } from "../base/problem.ts";
 import { type ArchivedMark, clusterIdIn, listingOf, type Run } from "../runtime/archive/format.ts";
 import { readSpan, UnreadableSpan } from "../runtime/archive/volume.ts";
-import { type Backup, verifyBackup } from "../runtime/backup/backup_file.ts";
+import type { Backup } from "../runtime/backup/backup_file.ts";
+import { verifyChunks } from "../runtime/storage/snapshots/snapshot_format.ts";
 import { isStamped, readStamp, type Stamp } from "../runtime/session/stamp.ts";
 import { openBackupAt, systemStateOf } from "./backup_files.ts";
 
@@ -101,7 +102,7 @@ async function openBase(folder: string, { bases }: Listing, request: Request): P
     try {
       backup = openBackupAt(join(folder, base.name));
       if (backup.snapshot.index !== base.index) throw new BadInput(`${join(folder, base.name)} was renamed.`);
-      await verifyBackup(backup);
+      await verifyChunks(backup);
       // A cluster has had no command before its log time began, so its first base precedes any `from`.
       if (preceding.length > 0 || (await systemStateOf(backup)).time.now === 0) {
         if (damage !== null) warn(`${damage} The replay begins at another base.`);

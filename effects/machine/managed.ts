@@ -1,6 +1,7 @@
 // The ability `managed` of a machine (`abilities.ts`). raftfold's own adapters have it, because they run a user's rules on a state that
 // raftfold manages. It lets a node hash that state, and switch the rules to another version.
 import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../core/entry.ts";
 import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
 import type { Switch } from "../../core/releases/rollout.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
@@ -42,6 +43,16 @@ export interface ManagedMachine {
   wantsComparison?(): boolean;
   /** Whether another program has written to the state since the last call. */
   wasEdited?(): boolean;
+  /**
+   * A cheaper `snapshot` for a reader that takes every chunk promptly, because the state cannot reuse space meanwhile. Returns
+   * null if the program has replaced `snapshot`.
+   */
+  promptSnapshot?(): AsyncIterable<Bytes> | null;
+  /**
+   * A cheaper `digest` with the same result, for a comparison outside the schedule. It leaves the search for some damage to
+   * the regular one. Returns null if the program has replaced `digest`.
+   */
+  quickDigest?(): Promise<string> | null;
   /** Present if the state is a database, which can keep traces of deleted data. */
   readonly scrubber?: Scrubber;
   /** Null if the state has no marks, except for those of a `digest`. */

@@ -82,6 +82,7 @@ import "../machine/json_codec_test.ts";
 import "../machine/note_test.ts";
 import "../machine/read_backs_test.ts";
 import "../machine/sqlite/drizzle_test.ts";
+import "../machine/sqlite/row_work_test.ts";
 import "../machine/sqlite/scrub_test.ts";
 import "../machine/sqlite/verify_test.ts";
 import "../machine/state_hash_test.ts";

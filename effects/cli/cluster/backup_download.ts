@@ -7,7 +7,8 @@ import type { Clock } from "../../base/clock/clock.ts";
 import type { Disk, DiskFile } from "../../base/disk/disk.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attemptNow, Problem } from "../../base/problem.ts";
-import { openBackupFile, verifyBackup } from "../../runtime/backup/backup_file.ts";
+import { openBackupFile } from "../../runtime/backup/backup_file.ts";
+import { verifyChunks } from "../../runtime/storage/snapshots/snapshot_format.ts";
 import { Failure } from "../exit_code.ts";
 
 /** The download fails after this long without data. */
@@ -96,7 +97,7 @@ export class BackupDestination {
   async #verifyPart(): Promise<Snapshot> {
     try {
       const backup = openBackupFile(this.#disk, this.#partPath, this.#clock);
-      await verifyBackup(backup).finally(() => backup.close());
+      await verifyChunks(backup).finally(() => backup.close());
       return backup.snapshot;
     } catch (error) {
       throw error instanceof Problem ? new Failure(`The download is not a valid backup. ${error.message}`) : error;

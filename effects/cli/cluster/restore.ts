@@ -8,10 +8,11 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { suggestedCommand } from "../../base/platform/suggested_command.ts";
 import { attempt, attemptNow, Problem } from "../../base/problem.ts";
 import { systemRandom } from "../../base/random/random.ts";
-import { type Backup, isRaftKvBackup, verifyBackup } from "../../runtime/backup/backup_file.ts";
-import { restoreInto } from "../../runtime/backup/restore.ts";
+import { type Backup, isRaftKvBackup } from "../../runtime/backup/backup_file.ts";
+import { fingerprint, restoreInto } from "../../runtime/backup/restore.ts";
 import { markRestored } from "../../runtime/backup/restored_directory.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
+import type { ChunkSource } from "../../runtime/storage/snapshots/snapshot_format.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
@@ -21,7 +22,7 @@ import { withBackup } from "./restore_source.ts";
 /** Entries that file systems create at the root of a new volume. */
 const VOLUME_FILES = /^(lost\+found|System Volume Information|\$RECYCLE\.BIN|\..*)$/;
 
-/** A restore reads the backup to fingerprint it, and to copy it. */
+/** A restore reads the backup to verify and fingerprint it, and to copy it. */
 const PASSES = 2;
 
 interface Restored {
@@ -34,8 +35,15 @@ export function restore(options: RestoreOptions, output: Output): TaskEither<Pro
   return attempt(async (): Promise<ExitCode> => {
     checkOptions(options);
     const restored = await withBackup(options.file, options.data, async (backup) => {
-      await verifyBackup(backup); // first, so that a corrupt backup leaves nothing behind
-      return await writeDirectory(backup, options, output);
+      const bar = new Progress(output, PASSES * backup.size);
+      try {
+        const reported = reportingProgress(backup, bar);
+        const origin = await fingerprint(reported); // first, so that a corrupt backup leaves nothing behind
+        const isKv = await isRaftKvBackup(backup);
+        return { snapshot: await writeDirectory(reported, options, { isKv, origin }), isKv };
+      } finally {
+        bar.stop();
+      }
     });
     output.out(options.json ? asJson(options, restored) : asText(options, restored));
     return 0;
@@ -60,26 +68,27 @@ function checkOptions({ cluster, data, id, newCluster }: RestoreOptions): void {
   }
 }
 
-async function writeDirectory(backup: Backup, options: RestoreOptions, output: Output): Promise<Restored> {
+async function writeDirectory(
+  backup: Backup,
+  options: RestoreOptions,
+  { isKv, origin }: { readonly isKv: boolean; readonly origin: string },
+): Promise<Snapshot> {
   const { cluster: members, data, id } = options;
-  const isKv = await isRaftKvBackup(backup);
-  const bar = new Progress(output, PASSES * backup.size);
   try {
     const storage = fileStorage(`${data}/raft`);
-    const snapshot = await restoreInto(storage, reportingProgress(backup, bar), { id, members, random: systemRandom });
+    const snapshot = await restoreInto(storage, backup, { id, members, random: systemRandom }, origin);
     if (!isKv) markRestored(data);
-    return { snapshot, isKv };
+    return snapshot;
   } catch (error) {
     throw error instanceof Problem ? new Failure(`${error.message}\nRemove ${data} before you try again.`) : error;
-  } finally {
-    bar.stop();
   }
 }
 
 function reportingProgress(backup: Backup, bar: Progress): Backup {
+  const source: ChunkSource = backup;
   let bytesRead = 0;
-  async function* chunks(): AsyncGenerator<Bytes, void, void> {
-    for await (const chunk of backup.chunks()) {
+  async function* chunks(isTransient?: boolean): AsyncGenerator<Bytes, void, void> {
+    for await (const chunk of source.chunks(isTransient)) {
       bytesRead = Math.min(bytesRead + chunk.length, PASSES * backup.size);
       await bar.update(bytesRead, bytesRead / PASSES);
       yield chunk;

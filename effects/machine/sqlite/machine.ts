@@ -79,10 +79,11 @@ export function sqliteMachineOf(
   decodeOrThrow({ directory }, { directory: required(PATH) });
   const replica = new SqlReplica(chain, () => directory === IN_MEMORY ? new MemoryStore() : new FileStore(directory));
   const { store } = replica;
+  const whole: WholeState = { digest: () => store.digest(), snapshot: () => store.snapshot() };
   return {
     [ABILITIES]: {
       ...PLAIN_MACHINE,
-      managed: managedOf(replica, chain),
+      managed: managedOf(replica, chain, whole),
       hasOwnDigest: true,
       queriesAtPresent: true,
     },
@@ -93,19 +94,26 @@ export function sqliteMachineOf(
     toWatchers: (_command, reply) => isFailedCommand(reply) ? null : undefined,
     mayGrow: (command) => replica.mayGrow(command),
     endsBatch: () => store.isTight,
-    digest: () => store.digest(),
-    snapshot: () => store.snapshot(),
+    ...whole,
     restore: (chunks, at) => replica.restore(chunks, at),
     report: (node, text, options) => report(replica, node, text, options),
   };
 }
 
+/** The methods that have a cheaper form, which the node may use unless the program has replaced them. */
+type WholeState = Required<Pick<StateMachine<unknown, unknown>, "digest" | "snapshot">>;
+
 /** What only the node may call. */
-function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): ManagedMachine {
+function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>, whole: WholeState): ManagedMachine {
   const { store } = replica;
   let isUsed = false;
+  let adopted: Partial<WholeState> = {};
   return {
-    adopt: () => {},
+    adopt(wrapper) {
+      adopted = wrapper;
+    },
+    promptSnapshot: () => adopted.snapshot === whole.snapshot ? store.snapshot(true) : null,
+    quickDigest: () => adopted.digest === whole.digest ? store.digest(false) : null,
     maxBatchCommands: Infinity,
     whyUnusable: () =>
       isUsed ? "This database belongs to another start. Call sqliteMachineOf for each start of each node." : null,

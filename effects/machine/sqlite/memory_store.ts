@@ -41,8 +41,8 @@ export class MemoryStore implements Store {
     return new Promise((resolve) => resolve(this.migrateNow(migration)));
   }
 
-  migrateNow({ isTrial, steps, time }: Migration): void {
-    migrate(this.connection, { isTrial, steps, time });
+  migrateNow({ isRepeated, isTrial, steps, time }: Migration): void {
+    migrate(this.connection, { isRepeated, isTrial, steps, time });
     this.version = readStored(this.connection.database).version;
   }
 

@@ -36,6 +36,8 @@ export class SqlReplica implements MachineVersions {
   #node: ManagingNode | null = null;
   /** The last trial that has passed, until the state changes. */
   #trial: { readonly to: number; readonly time: number; readonly edition: Edition } | null = null;
+  /** The last rehearsal that has passed, on any state. */
+  #rehearsed: { readonly from: number; readonly to: number; readonly edition: Edition } | null = null;
   /** Counts changes of the state, so that a trial can tell whether one has happened meanwhile. */
   #changes = 0;
 
@@ -87,7 +89,12 @@ export class SqlReplica implements MachineVersions {
 
   /** The last member that gets the release may also be the last that gets the latest edition, so every rehearsal uses that. */
   async rehearse(to: number, time: number, edition: Edition = LATEST_EDITION): Promise<void> {
-    await this.store.migrate({ steps: this.#chain.steps(this.inForce, to, edition), time, isTrial: true });
+    await this.#try(to, time, edition, false);
+    this.#rehearsed = { from: this.inForce, to, edition };
+  }
+
+  #try(to: number, time: number, edition: Edition, isRepeated: boolean): Promise<void> {
+    return this.store.migrate({ steps: this.#chain.steps(this.inForce, to, edition), time, isTrial: true, isRepeated });
   }
 
   /** Leadership may change during a long trial. Without the stored result, no leader might ever finish its own. */
@@ -95,7 +102,13 @@ export class SqlReplica implements MachineVersions {
     const edition = this.#commonEdition;
     if (this.#trial?.to === to && this.#trial.time === time && this.#trial.edition === edition) return;
     const changes = this.#changes;
-    await this.rehearse(to, time, edition);
+    const rehearsed = this.#rehearsed;
+    await this.#try(
+      to,
+      time,
+      edition,
+      rehearsed?.from === this.inForce && rehearsed.to === to && rehearsed.edition === edition,
+    );
     this.triedSql = edition === FIRST_EDITION
       ? {}
       : { edition, scriptsHash: this.#chain.hashMigrations(this.inForce, to) };

@@ -34,9 +34,10 @@ export interface Store extends Scrubber {
   /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if the disk has no room for them. */
   dryRun<A>(work: (position: Position) => A): A | null;
   migrate(migration: Migration): Promise<void>;
-  /** `snapshot` and `digest` capture the state before their first `await`. */
-  snapshot(): AsyncIterable<Bytes>;
-  digest(): Promise<string>;
+  /** `snapshot` and `digest` capture the state before their first `await`. See `promptSnapshot` for `isPrompt`. */
+  snapshot(isPrompt?: boolean): AsyncIterable<Bytes>;
+  /** Without `checksIndexes`, it gives the same result, but may overlook a damaged index. */
+  digest(checksIndexes?: boolean): Promise<string>;
   report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
   /** See `ManagedMachine`. */

@@ -21,7 +21,13 @@ export const LOCK_PAGE_AT = 1 << 30;
 const CACHE_SLACK_BYTES = 1 << 20;
 
 /** Windows cannot truncate a file through a descriptor that appends. */
-type OpenMode = "append" | "truncate";
+type OpenMode = "append" | "truncate" | "read";
+
+const FLAGS: Readonly<Record<OpenMode, number>> = {
+  append: fs.constants.O_WRONLY | fs.constants.O_APPEND,
+  truncate: fs.constants.O_WRONLY,
+  read: fs.constants.O_RDONLY,
+};
 
 export class CheckpointRoom {
   readonly #path: string;
@@ -74,6 +80,15 @@ export class CheckpointRoom {
     this.#shrink(this.#databaseBytes());
   }
 
+  /** Fills `into` from the database file, through a descriptor that stays open. The lock page must be at its start, if in it. */
+  read(into: Uint8Array, at: number): void {
+    for (let done = at === LOCK_PAGE_AT ? pragmaOf(this.#database, "page_size") : 0; done < into.length;) {
+      const count = fs.readSync(this.#open("read"), into, done, into.length - done, at + done);
+      if (count === 0) throw new Error(`${this.#path} is truncated`);
+      done += count;
+    }
+  }
+
   /** Call after closing the database. */
   close(): void {
     for (const descriptor of this.#descriptors.values()) fs.closeSync(descriptor);
@@ -95,8 +110,7 @@ export class CheckpointRoom {
   }
 
   #open(mode: OpenMode): number {
-    const flags = fs.constants.O_WRONLY | (mode === "append" ? fs.constants.O_APPEND : 0);
-    const descriptor = this.#descriptors.get(mode) ?? withSpareFiles(() => fs.openSync(this.#path, flags));
+    const descriptor = this.#descriptors.get(mode) ?? withSpareFiles(() => fs.openSync(this.#path, FLAGS[mode]));
     this.#descriptors.set(mode, descriptor);
     return descriptor;
   }

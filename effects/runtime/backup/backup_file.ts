@@ -13,7 +13,7 @@ import { compressionOf } from "../../base/input/gzip.ts";
 import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
 import { readRecords } from "../node/state/snapshot_contents.ts";
 import { hasMagic } from "../storage/file_header.ts";
-import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_format.ts";
+import { readChunks, readEnds, type SnapshotEnds, verifyChunks } from "../storage/snapshots/snapshot_format.ts";
 
 /** "RFKV": the first bytes of RaftKV's state in a snapshot. */
 export const RAFTKV_MAGIC: readonly number[] = [0x52, 0x46, 0x4b, 0x56];
@@ -71,13 +71,6 @@ export function openBackupFile(disk: Pick<Disk, "open">, path: string, clock: Cl
   }
 }
 
-/** Reads the whole backup, which verifies its checksums. Throws a `StorageFailure` on corruption. */
-export async function verifyBackup(backup: Pick<Backup, "chunks">): Promise<void> {
-  for await (const _chunk of backup.chunks()) {
-    // Reading a chunk verifies it.
-  }
-}
-
 /** Whether the state in a backup is RaftKV's, and not that of a program. */
 export async function isRaftKvBackup(backup: Backup): Promise<boolean> {
   const chunks = backup.chunks()[Symbol.asyncIterator]();
@@ -99,9 +92,10 @@ function whyNoBackup(file: DiskFile, name: string): string | null {
 
 function backupIn(file: DiskFile, ends: SnapshotEnds, name: string, clock: Clock): Backup {
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-  const chunks = (): AsyncIterable<Bytes> => readChunks(file, ends, { path: name, pause });
+  const chunks = (isTransient = false): AsyncIterable<Bytes> =>
+    readChunks(file, ends, { isTransient, path: name, pause });
   const { snapshot, size } = ends;
   const systemPath = SYSTEM_PATHS.get(file);
   if (systemPath !== undefined) SYSTEM_PATHS.set(snapshot, systemPath);
-  return { snapshot, size, chunks, verify: attempt(() => verifyBackup({ chunks })), clock, close: () => file.close() };
+  return { snapshot, size, chunks, verify: attempt(() => verifyChunks({ chunks })), clock, close: () => file.close() };
 }

@@ -24,6 +24,7 @@ import { SystemState } from "../node/state/system_state.ts";
 import { readRecords, snapshotContents } from "../node/state/snapshot_contents.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import type { Random } from "../../base/random/random.ts";
+import type { ChunkSource } from "../storage/snapshots/snapshot_format.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../../wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
@@ -81,11 +82,16 @@ export function restoreBackup(
   });
 }
 
-/** Like `restoreBackup`, for valid options. Throws a `Problem`. */
-export async function restoreInto(storage: Storage, backup: Backup, options: RestoreOptions): Promise<Snapshot> {
+/** Like `restoreBackup`, for valid options. `origin` is the backup's `fingerprint`, if it is known. Throws a `Problem`. */
+export async function restoreInto(
+  storage: Storage,
+  backup: Backup,
+  options: RestoreOptions,
+  origin?: string,
+): Promise<Snapshot> {
   const opened = await storage.open();
   if (E.isLeft(opened)) throw new StorageFailure(opened.left);
-  return await writeMember(opened.right, backup, options).finally(() => opened.right.close());
+  return await writeMember(opened.right, backup, options, origin).finally(() => opened.right.close());
 }
 
 /** The number of indexes that a restored log skips if its index is not derived from the date. */
@@ -113,7 +119,12 @@ function waitingConfiguration(members: RestoreOptions["members"]): Configuration
   return { ...NO_MEMBERS, voters: [first], learners: [...members.keys()].filter((id) => id !== first) };
 }
 
-async function writeMember(storage: OpenStorage, backup: Backup, options: RestoreOptions): Promise<Snapshot> {
+async function writeMember(
+  storage: OpenStorage,
+  backup: Backup,
+  options: RestoreOptions,
+  origin?: string,
+): Promise<Snapshot> {
   const { id, members, random } = options;
   const { found } = storage;
   if (O.isSome(found.identity) || O.isSome(found.hardState)) {
@@ -123,7 +134,7 @@ async function writeMember(storage: OpenStorage, backup: Backup, options: Restor
   if (E.isLeft(identity)) throw new BadInput(identity.left);
   const date = dateOf(backup.clock ?? systemClock);
   const index = restoredIndex(backup, options, date);
-  const { lineage, snapshot, versions } = await writeSnapshot(storage, backup, members, index);
+  const { lineage, snapshot, versions } = await writeSnapshot(storage, backup, members, index, origin);
   const backupPath = SYSTEM_PATHS.get(backup.snapshot);
   // One record and one sync make this atomic: after a crash, the directory has either everything or no identity.
   const epoch = firstTermOfEpoch(snapshot.term, date);
@@ -145,6 +156,7 @@ export async function writeSnapshot(
   backup: Backup,
   members: RestoreOptions["members"],
   index: number,
+  origin?: string,
 ): Promise<WrittenSnapshot> {
   const { term, data } = backup.snapshot;
   const isWaiting = index === backup.snapshot.index;
@@ -153,7 +165,7 @@ export async function writeSnapshot(
   const chunks = backup.chunks()[Symbol.asyncIterator]();
   const system = await readSystemState(chunks);
   // Members restore independently, so the new cluster id is left to the first leader.
-  const lineage = { id: null, origin: await fingerprint(backup), epoch: 0 };
+  const lineage = { id: null, origin: origin ?? await fingerprint(backup), epoch: 0 };
   const versions = {
     version: Math.max(system.cluster.version, FEATURE_VERSIONS.record),
     appVersion: system.cluster.appVersion,
@@ -173,10 +185,10 @@ export async function writeSnapshot(
   return { lineage, snapshot, versions };
 }
 
-/** Hashes the backup, so that members that were restored from different backups refuse each other. */
-export async function fingerprint(backup: Backup): Promise<string> {
+/** Hashes the backup, so that members that were restored from different backups refuse each other. It verifies the whole file. */
+export async function fingerprint(backup: Pick<Backup, "snapshot"> & ChunkSource): Promise<string> {
   const hash = createHash("sha256").update(`${backup.snapshot.index} ${backup.snapshot.term}`);
-  for await (const chunk of backup.chunks()) hash.update(chunk);
+  for await (const chunk of backup.chunks(true)) hash.update(chunk);
   return hash.digest("hex").slice(0, 16);
 }
 

@@ -6,6 +6,7 @@ import { managedOf } from "../../../effects/machine/abilities.ts";
 import { type Random, seededRandom } from "../../../effects/mod.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
+import { StateCorruption } from "../../../effects/machine/state_machine.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { scripted, type Statement } from "./scripted.ts";
 
@@ -111,6 +112,50 @@ Deno.test("after a power failure, the database has all that was synced, and cont
   assertGreaterOrEqual(recovered.size, 4, [...recovered].join());
 });
 
+Deno.test("a snapshot from the database file has the state at its request, also beside another reader", async () => {
+  await using donor = new Replica(tempDirectory());
+  const managed = managedOf(donor.machine)!;
+  managed.adopt(donor.machine);
+  for (const [index, hasReader] of [[35, false], [75, true]] as const) {
+    await donor.applyUpTo(index);
+    const early = hasReader ? donor.machine.digest!() : null;
+    const chunks = managed.promptSnapshot!()![Symbol.asyncIterator]();
+    const first = chunks.next();
+    const digest = early ?? donor.machine.digest!();
+    await donor.applyUpTo(index + 12);
+    await donor.machine.durability!.sync();
+    const { value } = await first;
+    const hasCopy = fs.readdirSync(donor.directory).some((name) =>
+      name.startsWith("temporary") && fs.statSync(`${donor.directory}/${name}`).size > 0
+    );
+    assertEquals([(await chunks.next()).done, hasCopy], [true, hasReader]);
+    await using replica = new Replica(tempDirectory());
+    await replica.machine.restore(ReadableStream.from([value]), { index, records: [] });
+    assertEquals(await replica.machine.digest!(), await digest);
+  }
+  managed.adopt({ ...donor.machine, snapshot() {}, digest() {} });
+  assertEquals([managed.promptSnapshot!(), managed.quickDigest!()], [null, null]);
+});
+
+Deno.test("a malformed page enters no snapshot, and the comparison after a restore finds one that has", async () => {
+  await using donor = new Replica(tempDirectory());
+  await donor.applyUpTo(35);
+  const [chunk] = await Array.fromAsync(donor.machine.snapshot());
+  chunk.fill(7, 4096 * 5, 4096 * 6);
+  for (const path of ["promptSnapshot", "quickDigest", "snapshot"] as const) {
+    await using replica = new Replica(tempDirectory());
+    const managed = managedOf(replica.machine)!;
+    managed.adopt(replica.machine);
+    await replica.machine.restore(ReadableStream.from([chunk]), { index: 35, records: [] });
+    assertEquals(managed.wantsComparison!(), true);
+    const chunks = path === "snapshot" ? replica.machine.snapshot() : managed.promptSnapshot!()!;
+    await assertRejects(
+      () => path === "quickDigest" ? managed.quickDigest!()! : Array.fromAsync(chunks),
+      StateCorruption,
+    );
+  }
+});
+
 Deno.test("a snapshot has the state at its request, and a restore that fails or is interrupted loses nothing", async () => {
   await using donor = new Replica(tempDirectory());
   await donor.applyUpTo(35);
@@ -126,7 +171,7 @@ Deno.test("a snapshot has the state at its request, and a restore that fails or 
     await using replica = new Replica(directory);
     await replica.applyUpTo(10);
     await assertRejects(
-      () => restore(replica, chunk.slice().fill(7, 4096 * 5, 4096 * 6)),
+      () => restore(replica, chunk.slice().fill(7, 4096 * 2, 4096 * 4)),
       Error,
       "Cannot use the snapshot",
     );

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import type { DatabaseSync } from "node:sqlite";
 import { digestOfDatabase } from "../../../effects/machine/sqlite/database/digest.ts";
 import { openWriter } from "../../../effects/machine/sqlite/database/open.ts";
-import { verifyIndexes, verifyPages } from "../../../effects/machine/sqlite/database/verify.ts";
+import { findMismatches, verifyIndexes, verifyPages } from "../../../effects/machine/sqlite/database/verify.ts";
 import { current } from "../../../effects/machine/sqlite/sql/node_sqlite.ts";
 import { StateCorruption } from "../../../effects/machine/state_machine.ts";
 
@@ -50,8 +50,10 @@ function databaseOf(script: string): DatabaseSync {
 }
 
 function digestOf(database: DatabaseSync): string {
-  verifyPages(database);
-  return digestOfDatabase(database, { mismatches: verifyIndexes(database) });
+  const mismatches = verifyIndexes(database);
+  // Nodes compare the digests of both checks with each other.
+  assertEquals(findMismatches(database), mismatches);
+  return digestOfDatabase(database, { mismatches });
 }
 
 /** A copy in which one bit has flipped in the last occurrence of `text`. An index follows its table in the file. */
@@ -101,6 +103,7 @@ Deno.test("a malformed page is damage, even beside a virtual column that raises 
   const image = current(databaseOf(`${EVENTS + RAISING} create index a on e (body)`)).serialize();
   const { database } = openWriter(":memory:", image.fill(0xee, -4090));
   assertThrows(() => verifyPages(database), StateCorruption);
+  assertThrows(() => findMismatches(database), StateCorruption);
 });
 
 Deno.test("scheme 1 gives the digest of 0.17.0", () => {

@@ -8,6 +8,7 @@ import { quoteName, tokenize } from "../sql/tokens.ts";
 import { type SchemaObject, schemaOf } from "./digest.ts";
 import { KeyReuseWatch } from "./key_reuse.ts";
 import { storeEdition, storePosition, storeRecords, storeVersion } from "./own_tables.ts";
+import { ChangedTables, isInfallibleIndex } from "./row_work.ts";
 import { isNeedless, statementsOf } from "./scripts.ts";
 
 /** The migration to one version. */
@@ -27,11 +28,13 @@ export interface Migration {
   readonly time: number;
   /** A trial is rolled back. */
   readonly isTrial: boolean;
+  /** Set for a trial of scripts that have passed one on earlier rows. It leaves out the last indexes if they cannot fail. */
+  readonly isRepeated?: boolean;
   readonly entry?: SwitchEntry;
 }
 
 /** Throws a `SqlError` if every node would, and otherwise a local failure. No transaction may be open. */
-export function migrate(connection: Connection, { entry, isTrial, steps, time }: Migration): void {
+export function migrate(connection: Connection, { entry, isRepeated = false, isTrial, steps, time }: Migration): void {
   const { database } = connection;
   // Rebuilding a parent table must not delete its children, and this pragma has no effect inside a transaction.
   database.prepare("PRAGMA foreign_keys = OFF").run();
@@ -40,7 +43,10 @@ export function migrate(connection: Connection, { entry, isTrial, steps, time }:
     connection.own("BEGIN IMMEDIATE").run();
     for (const step of steps) {
       connection.useEdition(step.edition);
-      explained(`The migration to version ${step.version} fails`, () => runStep(connection, step, time));
+      explained(
+        `The migration to version ${step.version} fails`,
+        () => runStep(connection, step, time, isTrial && isRepeated && step === steps.at(-1)),
+      );
       storeVersion(connection, step.version);
       if (step.edition !== FIRST_EDITION) storeEdition(connection, step);
     }
@@ -56,30 +62,58 @@ export function migrate(connection: Connection, { entry, isTrial, steps, time }:
   }
 }
 
-function runStep(connection: Connection, { edition, scripts }: Step, time: number): void {
+function runStep(connection: Connection, { edition, scripts }: Step, time: number, skipsLastIndexes: boolean): void {
   const statements = scripts.flatMap((script) => statementsOf(script, edition));
   const keys = edition === FIRST_EDITION ? null : new KeyReuseWatch(connection);
-  for (const text of statements) runStatement(connection, text, time, keys);
+  const changed = new ChangedTables(connection.catalog);
+  for (const [position, text] of statements.entries()) {
+    // An earlier index may decide the order in which a later statement reads rows.
+    const isRest = (): boolean =>
+      statements.slice(position).every((one) => isInfallibleIndex(connection.database, one));
+    if (skipsLastIndexes && isRest()) break;
+    runStatement(connection, text, time, keys, changed);
+  }
   keys?.end();
   if (edition !== FIRST_EDITION) connection.requireRowidsLeft();
   // A new edition concerns the whole schema, also if the version has no statement.
   if (statements.length > 0 || edition !== FIRST_EDITION) checkSchema(schemaOf(connection.database), edition);
-  if (statements.length > 0) checkForeignKeys(connection.database);
+  if (statements.length > 0) checkForeignKeys(connection.database, changed);
 }
 
-export function runStatement(connection: Connection, text: string, time: number, keys: KeyReuseWatch | null): void {
+export function runStatement(
+  connection: Connection,
+  text: string,
+  time: number,
+  keys: KeyReuseWatch | null,
+  changed?: ChangedTables,
+): void {
   if (isNeedless(text, connection.catalog)) return;
   explained(`in "${abbreviate(text)}"`, () =>
     connection.within("schema", time, (sql) => {
       const { kind, written } = connection.prepare(text);
-      if (kind === "schema") keys?.pause();
-      else keys?.watch(written);
+      if (kind === "schema") {
+        keys?.pause();
+        changed?.schemaChanged(text);
+      } else {
+        keys?.watch(written);
+        changed?.rowsChanged(written);
+      }
       sql.run(text);
     }));
 }
 
-function checkForeignKeys(database: DatabaseSync): void {
-  const violation = database.prepare('SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1').get();
+/** Foreign keys have been enforced until this migration, so only those of a changed child or parent can be broken. */
+function checkForeignKeys(database: DatabaseSync, changed: ChangedTables): void {
+  const references = database.prepare(
+    `SELECT child.name AS child, list."table" AS parent FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS list
+    WHERE child.type = 'table' ORDER BY child`,
+  ).all();
+  const suspects = references.filter(({ child, parent }) => changed.has(String(child)) || changed.has(String(parent)));
+  for (const child of new Set(suspects.map(({ child }) => String(child)))) checkForeignKeysOf(database, child);
+}
+
+function checkForeignKeysOf(database: DatabaseSync, table: string): void {
+  const violation = database.prepare('SELECT "table", parent FROM pragma_foreign_key_check(?) LIMIT 1').get(table);
   if (violation === undefined) return;
   throw new SqlError(
     "SQLITE_CONSTRAINT_FOREIGNKEY",

@@ -15,6 +15,8 @@ type Verdict =
   /** The check has ended at an error in an expression or in a full-text table. */
   | { readonly type: "Raised"; readonly error: unknown };
 
+type Suspect = readonly [Table, Verdict];
+
 /** SQLite checks the structure of all pages first, and begins a complaint about it with this line. */
 const STRUCTURE = /^\*\*\*.*\n/;
 
@@ -29,7 +31,22 @@ export function verifyPages(database: DatabaseSync): void {
 
 /** Also throws if a plain index differs from its table. Returns the names of the tables and indexes that have a mismatch. */
 export function verifyIndexes(database: DatabaseSync, isAborted?: () => boolean): readonly string[] {
-  return suspectTables(database, "integrity_check").flatMap(([table, { type }]) => {
+  return mismatchesIn(database, suspectTables(database, "integrity_check"), isAborted);
+}
+
+/** Returns the same as `verifyIndexes`, but checks only the pages of the tables that can have no mismatch. */
+export function findMismatches(database: DatabaseSync, isAborted?: () => boolean): readonly string[] {
+  verifyPages(database);
+  const tables = tablesOf(database).filter((table) => mayMismatch(database, table));
+  return mismatchesIn(database, failingTables(database, tables, "integrity_check"), isAborted);
+}
+
+function mismatchesIn(
+  database: DatabaseSync,
+  suspects: readonly Suspect[],
+  isAborted?: () => boolean,
+): readonly string[] {
+  return suspects.flatMap(([table, { type }]) => {
     if (table.type === "virtual") return [table.name];
     // SQLite's check has ended at the first such row, which must not hide damage to the table's indexes for ever.
     const indexes = indexesOf(database, table).filter((index) => !matchesTable(database, index, isAborted));
@@ -38,12 +55,15 @@ export function verifyIndexes(database: DatabaseSync, isAborted?: () => boolean)
 }
 
 /** The tables that fail `check` for what may be a shared mistake. */
-function suspectTables(database: DatabaseSync, check: Check): readonly (readonly [Table, Verdict])[] {
-  if (run(database, `${check}(1)`).type === "Intact") return [];
-  return tablesOf(database).flatMap((table) => {
+function suspectTables(database: DatabaseSync, check: Check): readonly Suspect[] {
+  return run(database, `${check}(1)`).type === "Intact" ? [] : failingTables(database, tablesOf(database), check);
+}
+
+function failingTables(database: DatabaseSync, tables: readonly Table[], check: Check): readonly Suspect[] {
+  return tables.flatMap((table) => {
     const verdict = run(database, `${check}(${quoteName(table.name)})`);
     if (verdict.type === "Intact") return [];
-    if (table.type === "virtual" || hasExpressions(database, table)) return [[table, verdict] as const];
+    if (mayMismatch(database, table)) return [[table, verdict] as const];
     throw verdict.type === "Raised" ? verdict.error : corruption(verdict.text);
   });
 }
@@ -62,6 +82,10 @@ function run(database: DatabaseSync, pragma: string): Verdict {
   }
   if (STRUCTURE.test(text)) throw corruption(text.replace(STRUCTURE, "").replaceAll("\n", " "));
   return text === "ok" ? { type: "Intact" } : { type: "Complaint", text };
+}
+
+function mayMismatch(database: DatabaseSync, table: Table): boolean {
+  return table.type === "virtual" || hasExpressions(database, table);
 }
 
 /** Whether the check of a table computes a virtual column, an indexed expression or the condition of a partial index. */

@@ -1,4 +1,5 @@
 // A database in a file: how it is opened, read in workers, and replaced by a snapshot. `writer.ts` has all that changes it.
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Bytes } from "../../../../core/entry.ts";
 import { ABILITIES } from "../../../base/abilities.ts";
 import { watchPath } from "../../../base/disk/unlinked.ts";
@@ -21,7 +22,7 @@ import { DatabaseFiles, removeDatabase } from "./files.ts";
 import { Readers } from "./readers.ts";
 import { Reports } from "./reports.ts";
 import type { RunningNote } from "./running_note.ts";
-import { readChunks, writeChunks } from "./snapshot_files.ts";
+import { CHUNK_BYTES, readChunks, writeChunks } from "./snapshot_files.ts";
 import { Thread } from "./thread.ts";
 import { SharedTransaction } from "./transaction.ts";
 import { Workers } from "./workers.ts";
@@ -46,6 +47,8 @@ export class FileStore implements Store {
   readonly #readers = new Readers();
   readonly #threads = new Workers(IDLE_MS);
   readonly #reports = new Reports(() => this.#writer, this.#readers);
+  /** The snapshots that read the database file itself, so that it must stay open. */
+  readonly #inPlaceReads = new Set<Promise<void>>();
   /** Those of the last digest, as they were logged. */
   #mismatches = "";
   #writer: Writer;
@@ -147,17 +150,57 @@ export class FileStore implements Store {
     }
   }
 
-  async *snapshot(): AsyncGenerator<Bytes, void> {
-    this.#requireRoom();
+  /** No peer or backup must get damaged pages, so each path checks them first. */
+  snapshot(isPrompt = false): AsyncIterable<Bytes> {
+    return isPrompt && !this.#isUnlinked() ? this.#inPlace() : this.#copied();
+  }
+
+  /** Reads the database file itself, unless another reader keeps a part of the state in the WAL. */
+  async *#inPlace(): AsyncGenerator<Bytes, void> {
+    const writer = this.#writer;
+    const copy = this.#files.newTemporary();
+    const measured = Promise.withResolvers<number>();
+    const done = Promise.withResolvers<void>();
+    const { result } = this.#threads.lend((thread) =>
+      writer.readFile(thread, async (isInFile) => {
+        if (!isInFile) return await this.#copyChecked(thread, copy);
+        measured.resolve(await thread.run("size"));
+        await thread.run("verifyPinned");
+        await done.promise;
+      })
+    );
+    let isAborted = false;
+    result.catch(() => isAborted = true);
+    this.#inPlaceReads.add(done.promise);
+    try {
+      const size = await Promise.race([measured.promise, result]);
+      if (size === undefined) return yield* readChunks(copy);
+      for (let at = 0; at < size; at += CHUNK_BYTES) {
+        await nextTurn();
+        if (isAborted) await result;
+        const chunk = new Uint8Array(Math.min(CHUNK_BYTES, size - at));
+        writer.readBytes(chunk, at);
+        yield chunk;
+      }
+      // The pages are checked meanwhile, and a snapshot that fails before its end is discarded.
+      done.resolve();
+      await result;
+    } finally {
+      done.resolve();
+      this.#inPlaceReads.delete(done.promise);
+      await removeDatabase(copy);
+    }
+  }
+
+  async *#copied(): AsyncGenerator<Bytes, void> {
     const isLost = this.#isUnlinked();
     const copy = isLost ? this.#files.newTemporaryElsewhere() : this.#files.newTemporary();
     try {
-      if (isLost) await this.#writer.copyTo(copy);
-      else {
-        await this.#read(async (thread) => {
-          await thread.run("copy", copy);
-          await thread.run("verify", copy); // No peer must get a damaged copy.
-        });
+      if (isLost) {
+        await this.#writer.copyTo(copy);
+        await this.#threads.lend((thread) => thread.run("verify", copy).finally(() => thread.run("close"))).result;
+      } else {
+        await this.#read((thread) => this.#copyChecked(thread, copy));
       }
       yield* readChunks(copy);
     } finally {
@@ -165,10 +208,16 @@ export class FileStore implements Store {
     }
   }
 
-  async digest(): Promise<string> {
+  async #copyChecked(thread: Thread, copy: string): Promise<void> {
+    this.#requireRoom();
+    await thread.run("copy", copy);
+    await thread.run("verify", copy);
+  }
+
+  async digest(checksIndexes = true): Promise<string> {
     const { node } = this.#writer;
     const scheme = digestSchemeOf(node);
-    const { digest, mismatches } = await this.#read((thread) => thread.run("digest", scheme));
+    const { digest, mismatches } = await this.#read((thread) => thread.run("digest", scheme, checksIndexes));
     const names = mismatches.join(", ");
     if (names !== "" && names !== this.#mismatches) {
       node?.warn(
@@ -205,6 +254,7 @@ export class FileStore implements Store {
     this.#requireRoom();
     const copy = this.#files.newTemporary();
     const release = this.#writer.node?.holdBatches();
+    let retiring: Promise<void>;
     try {
       await this.#read(async (thread) => {
         await thread.run("copy", copy);
@@ -214,13 +264,13 @@ export class FileStore implements Store {
         });
       });
       if (this.#closing !== null) throw new StoreFailure("The database is closed.");
-      const retiring = this.#continueWith(copy);
+      retiring = this.#continueWith(copy);
       this.#retiring = retiring.catch(() => {});
-      await retiring;
     } finally {
       release?.();
       await removeDatabase(copy);
     }
+    await retiring;
   }
 
   /** Switches to a copy of the present state, before it returns. */
@@ -235,6 +285,7 @@ export class FileStore implements Store {
       throw old.connection.fail(error); // The next start may open the copy, so the old file must take no further command.
     }
     await old.drained();
+    await Promise.all(this.#inPlaceReads);
     await old.close();
     await this.#writer.sync();
     await this.#files.removeReplaced(old.path);

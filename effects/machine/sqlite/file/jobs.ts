@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import { backup, type DatabaseSync } from "node:sqlite";
 import { fsyncDescriptor, fsyncFile } from "../../../base/platform/fsync.ts";
-import { advanceGeneration, generationOf } from "../../sqlite_file/database_header.ts";
+import { advanceGeneration, generationOf, pragmaOf } from "../../sqlite_file/database_header.ts";
 import { type Hindrance, hindranceIn, Wal } from "../../sqlite_file/wal.ts";
 import type { Restored } from "../../state_machine.ts";
 import { digestOfDatabase, type DigestScheme } from "../database/digest.ts";
@@ -12,7 +12,7 @@ import { migrate, type Migration } from "../database/migrate.ts";
 import { execute, openMaintainer, openReader } from "../database/open.ts";
 import { deleteRecords, readStored, storePosition, storeRecords } from "../database/own_tables.ts";
 import { prepareScrub, zeroUnusedBytes } from "../database/scrub.ts";
-import { verifyIndexes, verifyPages } from "../database/verify.ts";
+import { findMismatches, verifyIndexes, verifyPages } from "../database/verify.ts";
 import type { Connection } from "../sql/connection.ts";
 import type { SqlRow } from "../sql/values.ts";
 import type { Report } from "../store.ts";
@@ -28,6 +28,9 @@ const VALUE_WEIGHT = 32;
 /** How long a checkpoint waits for the short reads of the event loop, while `apply` waits for the checkpoint. */
 const CHECKPOINT_BUSY_MS = 50;
 const WRITE_BUSY_MS = 30_000;
+
+/** For work that sorts, or that looks up every row in an index. SQLite's default of 2 MB makes that up to twice as slow. */
+const LARGE_CACHE_KIB = 64 << 10;
 
 export interface Synced {
   /** The applied index that would survive a power failure. */
@@ -95,17 +98,20 @@ export class Jobs {
 
   migrate(path: string, migration: Migration): void {
     try {
-      migrate(this.#writer(path, WRITE_BUSY_MS), migration);
+      const connection = this.#writer(path, WRITE_BUSY_MS);
+      withLargeCache(connection.database, () => migrate(connection, migration));
     } catch (error) {
       this.close(); // A connection refuses all work after a local failure, but that of a trial stops nothing.
       throw error;
     }
   }
 
-  /** Checks a received snapshot, and durably stores where it stands in the log. */
+  /**
+   * Durably stores where a received snapshot stands in the log. Its maker has checked its pages, checksums have covered it
+   * since, and the digest that follows checks it again.
+   */
   adopt(path: string, { index, records }: Restored): void {
     const connection = this.#writer(path, WRITE_BUSY_MS);
-    verifyPages(connection.database);
     connection.own("BEGIN IMMEDIATE").run();
     storePosition(connection, { index, time: readStored(connection.database).time });
     deleteRecords(connection);
@@ -153,10 +159,16 @@ export class Jobs {
     readStored(this.#pinned.database);
   }
 
-  digest(scheme: DigestScheme): { readonly digest: string; readonly mismatches: readonly string[] } {
+  digest(
+    scheme: DigestScheme,
+    checksIndexes: boolean,
+  ): { readonly digest: string; readonly mismatches: readonly string[] } {
     const { database } = this.#pinned;
     const isAborted = (): boolean => this.#isAborted;
-    const mismatches = verifyIndexes(database, isAborted);
+    const mismatches = withLargeCache(
+      database,
+      () => (checksIndexes ? verifyIndexes : findMismatches)(database, isAborted),
+    );
     return { digest: digestOfDatabase(database, { isAborted, mismatches, scheme }), mismatches };
   }
 
@@ -168,6 +180,17 @@ export class Jobs {
     };
     await backup(this.#pinned.database, to, { rate: PAGES_PER_COPY_STEP, progress });
     this.close();
+  }
+
+  /** Throws a `StateCorruption` if a page is malformed. */
+  verifyPinned(): void {
+    verifyPages(this.#pinned.database);
+  }
+
+  /** In bytes. */
+  size(): number {
+    const { database } = this.#pinned;
+    return pragmaOf(database, "page_count") * pragmaOf(database, "page_size");
   }
 
   /** Throws a `StateCorruption` if a page of a copy is malformed. */
@@ -228,6 +251,16 @@ export class Jobs {
 
   #walOf(path: string): Wal {
     return this.#wal ??= Wal.follow(path);
+  }
+}
+
+function withLargeCache<A>(database: DatabaseSync, work: () => A): A {
+  const before = pragmaOf(database, "cache_size");
+  execute(database, `PRAGMA cache_size = -${LARGE_CACHE_KIB}`);
+  try {
+    return work();
+  } finally {
+    execute(database, `PRAGMA cache_size = ${before}`);
   }
 }
 

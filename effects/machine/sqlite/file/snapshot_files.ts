@@ -3,7 +3,7 @@ import fs from "node:fs";
 import type { Bytes } from "../../../../core/entry.ts";
 import { requireSqliteSnapshot } from "../database/open.ts";
 
-const CHUNK_BYTES = 1 << 20;
+export const CHUNK_BYTES = 1 << 20;
 
 /** A file is synced in steps, because one large fsync would delay those of the Raft log. */
 const SYNC_BYTES = 16 << 20;

@@ -224,18 +224,22 @@ export class Writer {
     // Nothing is durable in a deleted directory, for which the node has an alarm.
     if (isMissing(this.path)) return this.durable;
     if (this.#readers.count === 0) await this.#maintainer.run("checkpoint", this.path);
-    return await this.#committed(async () => {
-      const hasOwnReaders = this.#readers.count > 0; // No read begins during a task.
-      const { durable, obstacle } = await this.#whileWorkerWrites(() =>
-        this.#maintainer.run("sync", this.path, hasOwnReaders)
-      );
-      this.durable = durable;
-      this.#unsyncedMs = obstacle === null ? null : 0;
-      this.#keptWalBytes = sizeOf(`${this.path}-wal`);
-      this.#measure();
-      this.#obstacles = [obstacle, this.#obstacles[0]];
-      return this.durable;
-    });
+    await this.#committed(() => this.#emptyWal());
+    return this.durable;
+  }
+
+  /** Call in a task. Makes all commits durable, and resolves with whether the database file alone has them. */
+  async #emptyWal(): Promise<boolean> {
+    const hasOwnReaders = this.#readers.count > 0; // No read begins during a task.
+    const { durable, obstacle } = await this.#whileWorkerWrites(() =>
+      this.#maintainer.run("sync", this.path, hasOwnReaders)
+    );
+    this.durable = durable;
+    this.#unsyncedMs = obstacle === null ? null : 0;
+    this.#keptWalBytes = sizeOf(`${this.path}-wal`);
+    this.#measure();
+    this.#obstacles = [obstacle, this.#obstacles[0]];
+    return obstacle === null;
   }
 
   // ---- Tasks ----
@@ -288,14 +292,40 @@ export class Writer {
   }
 
   /** Lets `work` run jobs in `thread`, on the state as it is now. */
-  async read<A>(thread: Thread, work: () => Promise<A>, signal?: AbortSignal): Promise<A> {
-    const { result } = await this.#committed(() => {
-      this.#requireOpen(); // Nothing would abort the read.
-      const { pinned, result } = this.#readers.start(this.path, thread, work, signal);
-      this.#pinning = pinned.catch(() => {}).then(() => this.#pinning = null);
-      result.catch(() => {}); // It may reject before it is awaited below.
-      return { result };
-    });
+  read<A>(thread: Thread, work: () => Promise<A>, signal?: AbortSignal): Promise<A> {
+    return this.#resultOf(this.#committed(() => this.#startRead(thread, work, signal)));
+  }
+
+  /**
+   * Like `read`, after trying to empty the WAL. If that succeeds, `work` gets true: the database file then has the state, and
+   * stays unchanged until `work` ends, because no checkpoint passes a reader.
+   */
+  readFile<A>(thread: Thread, work: (isInFile: boolean) => Promise<A>): Promise<A> {
+    return this.#resultOf(this.#committed(async () => {
+      const isInFile = this.#readers.count === 0 && await this.#emptyWal().catch((error) => {
+        throw this.connection.fail(error); // as in `sync`
+      });
+      return this.#startRead(thread, () => work(isInFile));
+    }));
+  }
+
+  /** Copies bytes of the database file, for the `work` of `readFile`. */
+  readBytes(into: Uint8Array, at: number): void {
+    this.#requireOpen();
+    this.transaction.room.read(into, at);
+  }
+
+  /** Call in a task. */
+  #startRead<A>(thread: Thread, work: () => Promise<A>, signal?: AbortSignal): { readonly result: Promise<A> } {
+    this.#requireOpen(); // Nothing would abort the read.
+    const { pinned, result } = this.#readers.start(this.path, thread, work, signal);
+    this.#pinning = pinned.catch(() => {}).then(() => this.#pinning = null);
+    result.catch(() => {}); // It may reject before it is awaited.
+    return { result };
+  }
+
+  async #resultOf<A>(started: Promise<{ readonly result: Promise<A> }>): Promise<A> {
+    const { result } = await started;
     try {
       return await result;
     } catch (error) {

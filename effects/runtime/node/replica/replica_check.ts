@@ -123,7 +123,7 @@ export class ReplicaCheck {
 
   /** Takes a digest whatever the schedule says. Call between batches. */
   hashNow(): void {
-    void this.#takeDigest().then(() => this.compareNow());
+    void this.#takeDigest(true).then(() => this.compareNow());
   }
 
   /** Asks the peers for their digests, unless that is in progress. */
@@ -203,14 +203,14 @@ export class ReplicaCheck {
     this.#isChecking = false;
   }
 
-  async #takeDigest(): Promise<void> {
-    const { applier, logger, machine, marks, signal, system } = this.#parts;
+  async #takeDigest(isQuick = false): Promise<void> {
+    const { abilities, applier, logger, machine, marks, signal, system } = this.#parts;
     const changes = this.#changes;
     const index = applier.index;
     const wasComparable = marks === null && supports(system.cluster.version, "integrityChecks");
     this.#hashing++;
     try {
-      const digest = await machine.digest?.();
+      const digest = await ((isQuick ? abilities.machine.managed?.quickDigest?.() : null) ?? machine.digest?.());
       if (digest !== undefined && wasComparable && changes === this.#changes) {
         this.#step({ type: "Marked", mark: digestMark(index, String(digest)) });
       }

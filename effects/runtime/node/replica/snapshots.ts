@@ -15,6 +15,7 @@ import { stopReason } from "../contract/failures.ts";
 import { deleteSnapshot, storedBytes } from "./load_snapshot.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
 import { reasonOf } from "../../../base/problem.ts";
+import { verifyChunks } from "../../storage/snapshots/snapshot_format.ts";
 import type { StreamedSnapshot } from "../../storage/snapshots/streamed_snapshot.ts";
 import { SnapshotRoom } from "./snapshot_room.ts";
 import { IncomingSnapshots } from "./snapshot_receiver.ts";
@@ -183,7 +184,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const file = O.isNone(latest) || signal.aborted ? O.none : storage.openSnapshot(latest.value);
     if (O.isNone(file)) return true;
     try {
-      for await (const _ of file.value.chunks()) if (signal.aborted) break;
+      await verifyChunks(file.value, signal);
       return true;
     } catch (error) {
       if (!isCorruption(error)) throw error;

@@ -84,7 +84,7 @@ export class StateWriter<Command, Reply, Query, Answer> {
     try {
       let size = 0;
       let checked = 0;
-      for await (const chunk of this.contents()) {
+      for await (const chunk of this.contents(this.#parts.abilities.machine.managed?.promptSnapshot?.())) {
         size += chunk.length;
         if (size - checked >= SPACE_CHECK_BYTES) {
           checked = size;
@@ -105,9 +105,9 @@ export class StateWriter<Command, Reply, Query, Answer> {
     throw new StorageFailure({ type: "DiskFull", path: "", message: "The disk has no room for the snapshot." });
   }
 
-  contents(): AsyncIterableIterator<Bytes> {
+  contents(chunks?: AsyncIterable<Bytes> | null): AsyncIterableIterator<Bytes> {
     const { clock, machine, signal, system } = this.#parts;
-    return snapshotContents(system.copy(), machine.snapshot(), signal, () => wait(0, clock));
+    return snapshotContents(system.copy(), chunks ?? machine.snapshot(), signal, () => wait(0, clock));
   }
 }
 

@@ -224,18 +224,38 @@ export function readEnds(file: DiskFile, path: string): Either<StorageError, Sna
   return E.right({ snapshot: header.snapshot, begin: header.next, size });
 }
 
+/** A snapshot file or a backup. One that ignores the argument is only slower. */
+export interface ChunkSource {
+  chunks(isTransient?: boolean): AsyncIterable<Bytes>;
+}
+
+/** Reads the whole file, which verifies its checksums. Throws {@linkcode StorageFailure} on corruption. */
+export async function verifyChunks(source: ChunkSource, signal?: AbortSignal): Promise<void> {
+  for await (const _ of source.chunks(true)) if (signal?.aborted) return;
+}
+
+interface ReadOptions {
+  /** The name of the file in errors. */
+  readonly path: string;
+  readonly pause: Pause;
+  /** Whether the caller is done with each chunk before it takes the next. A new buffer costs more than its checksum. */
+  readonly isTransient?: boolean;
+}
+
 /**
  * Yields the chunks of `file`, verifying checksums, order and count. Throws {@linkcode StorageFailure} on corruption.
  */
 export async function* readChunks(
   file: Pick<DiskFile, "read">,
   { begin, size }: SnapshotEnds,
-  { path, pause }: { readonly path: string; readonly pause: Pause },
+  { isTransient = false, path, pause }: ReadOptions,
 ): AsyncGenerator<Bytes, void, void> {
+  const shared = isTransient ? new Uint8Array(Math.min(MAX_FRAME_BYTES, size)) : null;
   let total = NO_CHUNKS;
   let bytesSincePause = 0;
   for (let at = begin; at < size;) {
-    const buffer = new Uint8Array(Math.min(MAX_FRAME_BYTES, size - at)); // Not reused: callers may keep the chunks.
+    const length = Math.min(MAX_FRAME_BYTES, size - at);
+    const buffer = shared?.subarray(0, length) ?? new Uint8Array(length);
     const bytes = buffer.subarray(0, file.read(buffer, at));
     let read = 0;
     for (;;) {
@@ -277,7 +297,7 @@ export async function verifySnapshot(
   try {
     const ends = readEnds(file, path);
     if (E.isLeft(ends)) return ends;
-    for await (const _ of readChunks(file, ends.right, { path, pause }));
+    for await (const _ of readChunks(file, ends.right, { path, pause, isTransient: true }));
     return E.right(ends.right.snapshot);
   } catch (error) {
     if (isCorruption(error)) return E.left(error.reason);

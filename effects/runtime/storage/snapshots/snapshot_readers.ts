@@ -37,10 +37,10 @@ export class OpenSnapshot implements SnapshotFile {
     return this.#store.health.attempt(() => this.#file.read(into, at));
   }
 
-  async *chunks(): AsyncGenerator<Bytes, void, void> {
+  async *chunks(isTransient = false): AsyncGenerator<Bytes, void, void> {
     const { health, folder, pause } = this.#store;
     try {
-      yield* readChunks(this.#file, this.#ends, { path: folder.show(this.#ends.name), pause });
+      yield* readChunks(this.#file, this.#ends, { isTransient, path: folder.show(this.#ends.name), pause });
     } catch (error) {
       // A corrupt snapshot can be replaced, so it does not fail the whole storage.
       throw isCorruption(error) ? error : health.fail(error);

@@ -223,7 +223,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
       if (!this.#isExpected(ends.right.snapshot)) {
         return E.left("The snapshot's index and term differ from the announced ones.");
       }
-      for await (const _ of readChunks(reading, ends.right, { path, pause: store.pause }));
+      for await (const _ of readChunks(reading, ends.right, { path, pause: store.pause, isTransient: true }));
       return ends;
     } catch (error) {
       if (isCorruption(error)) return E.left(error.message);

@@ -8,11 +8,12 @@ import { type Clock, wait } from "../../../base/clock/clock.ts";
 import { checksum } from "../../../wire/checksum.ts";
 import { damaged, isCorruption } from "../health.ts";
 import { type SnapshotFile, StorageFailure } from "../storage.ts";
+import { verifyChunks } from "./snapshot_format.ts";
 
-const BLOCK_BYTES = 64 * 1024;
+const BLOCK_BYTES = 256 * 1024;
 
 /** The event loop gets a turn after this many blocks. */
-const BLOCKS_PER_TURN = 16;
+const BLOCKS_PER_TURN = 8;
 
 /**
  * Takes over `file`, and returns one whose `read` throws a `StorageFailure` instead of returning damaged bytes. Returns
@@ -22,7 +23,7 @@ export async function verifiedFile(file: SnapshotFile, clock: Clock): Promise<Sn
   if (file.prefetch !== undefined) return file; // It is produced from the state, and is never on disk.
   try {
     const checksums = await checksumsOf(file, clock);
-    for await (const _chunk of file.chunks()); // reading verifies the frames
+    await verifyChunks(file);
     return withChecksums(file, checksums);
   } catch (error) {
     file.close();
@@ -33,8 +34,9 @@ export async function verifiedFile(file: SnapshotFile, clock: Clock): Promise<Sn
 
 async function checksumsOf(file: SnapshotFile, clock: Clock): Promise<readonly number[]> {
   const checksums: number[] = [];
+  const buffer = new Uint8Array(BLOCK_BYTES);
   for (let block = 0; block * BLOCK_BYTES < file.size; block++) {
-    checksums.push(checksum(readBlock(file, block)));
+    checksums.push(checksum(readBlock(file, block, buffer)));
     if (checksums.length % BLOCKS_PER_TURN === 0) await wait(0, clock);
   }
   return checksums;
@@ -42,12 +44,14 @@ async function checksumsOf(file: SnapshotFile, clock: Clock): Promise<readonly n
 
 function withChecksums(file: SnapshotFile, checksums: readonly number[]): SnapshotFile {
   const { size, snapshot } = file;
+  const buffer = new Uint8Array(BLOCK_BYTES);
   /** Spares a caller that reads in small pieces a whole block for each. */
   let latest: { readonly block: number; readonly bytes: Bytes } | null = null;
 
   function verifiedBlock(block: number): Bytes {
     if (latest?.block === block) return latest.bytes;
-    const bytes = readBlock(file, block);
+    latest = null;
+    const bytes = readBlock(file, block, buffer);
     if (checksum(bytes) !== checksums[block]) {
       throw new StorageFailure(damaged(`snapshot ${snapshot.index}`, block * BLOCK_BYTES, "the file has changed"));
     }
@@ -70,12 +74,12 @@ function withChecksums(file: SnapshotFile, checksums: readonly number[]): Snapsh
 }
 
 /** Bytes that a truncated file lacks are zero, which the checksums expose. */
-function readBlock(file: SnapshotFile, block: number): Bytes {
+function readBlock(file: SnapshotFile, block: number, buffer: Bytes): Bytes {
   const start = block * BLOCK_BYTES;
-  const bytes = new Uint8Array(Math.min(BLOCK_BYTES, file.size - start));
+  const bytes = buffer.subarray(0, file.size - start);
   for (let filled = 0; filled < bytes.length;) {
     const count = file.read(bytes.subarray(filled), start + filled);
-    if (count === 0) break;
+    if (count === 0) return bytes.fill(0, filled);
     filled += count;
   }
   return bytes;
