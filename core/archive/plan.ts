@@ -5,7 +5,7 @@ import type { NodeId } from "../entry.ts";
 export const DAY_MS = 86_400_000;
 
 /** A small state gets a new base only after this many bytes of entries, which replay in seconds. */
-const MIN_BYTES_BETWEEN_BASES = 16 << 20;
+const MIN_BYTES_BETWEEN_BASES = 64 << 20;
 
 /** A file with the whole state after the entry `index`, whose log time is `time`. */
 export interface Base {

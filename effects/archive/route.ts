@@ -198,7 +198,7 @@ export async function* runsAfter(folder: string, after: number, warn: Request["w
     if (span === undefined) break;
     open = open.filter((other) => other !== span);
     try {
-      for await (const { run } of readSpan(folder, span)) {
+      for await (const run of readSpan(folder, span)) {
         const entries = run.entries.filter((entry) => entry.index > index);
         if (entries.length === 0 && run.marks.length === 0) continue;
         index = entries.at(-1)?.index ?? index;

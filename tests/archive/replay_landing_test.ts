@@ -13,7 +13,7 @@ import { basename, join } from "node:path";
 import { replayArchive } from "../../effects/archive/mod.ts";
 import { BadInput, seededRandom, silentLogger } from "../../effects/mod.ts";
 import { decodeRun, writeRun } from "../../effects/runtime/archive/format.ts";
-import { readSpan } from "../../effects/runtime/archive/volume.ts";
+import { readFrames } from "../../effects/runtime/archive/volume.ts";
 import { FRAME_HEADER } from "../../effects/wire/frame.ts";
 import { encode } from "../../effects/wire/writer.ts";
 import { sharedDirectory, tempDirectory } from "../support/directory.ts";
@@ -184,8 +184,7 @@ test("fuzz: any bytes under a valid checksum decode to a run or to a reason", as
   const random = seededRandom(2);
   let decoded = 0;
   for (const span of filesIn(folder).spans) {
-    for await (const { frame, run } of readSpan(folder, span)) {
-      const first = run.entries[0]?.index ?? 0;
+    for await (const { first, frame } of readFrames(folder, span)) {
       assertEquals(encode(right(decodeRun(frame.subarray(FRAME_HEADER), first)), writeRun), frame);
       for (let i = 0; i < times(20_000, 100); i++) {
         const payload = frame.slice(FRAME_HEADER);

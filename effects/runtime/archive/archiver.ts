@@ -47,7 +47,7 @@ import {
   writerOfPart,
   writeRun,
 } from "./format.ts";
-import { ensureFolder, publish, readSpan, UnreadableSpan } from "./volume.ts";
+import { ensureFolder, publish, readFrames, UnreadableSpan } from "./volume.ts";
 
 const DEFAULT_KEEP_DAYS = 30;
 
@@ -563,7 +563,7 @@ export class Archiver<Command, Reply, Query, Answer> {
     async function* pieces(): AsyncGenerator<Bytes, void> {
       yield headerOf(folder, span);
       for (const source of group) {
-        for await (const { frame } of readSpan(folder, source)) {
+        for await (const { frame } of readFrames(folder, source)) {
           signal.throwIfAborted();
           upkeep.progressed();
           yield frame;

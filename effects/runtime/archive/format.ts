@@ -16,10 +16,11 @@ import type { Base, Listing, Span } from "../../../core/archive/plan.ts";
 import type { Bytes, Entry, NodeId } from "../../../core/entry.ts";
 import type { Lineage } from "../../../core/forming/handshake.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
+import { orNull } from "../../base/or_null.ts";
 import { readEntries, writeEntries } from "../../wire/entry.ts";
 import { beginFrame, endFrame } from "../../wire/frame.ts";
 import { readList, writeList } from "../../wire/list.ts";
-import { decode, type Reader } from "../../wire/reader.ts";
+import { decode, Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readFileHeader, writeFileHeader } from "../storage/file_header.ts";
 import { NO_CHUNKS, writeChunk, writeSnapshotEnd, writeSnapshotHeader } from "../storage/snapshots/snapshot_format.ts";
@@ -176,6 +177,11 @@ export function decodeRun(payload: Bytes, first: number): Either<string, Run> {
     return { entries, rows, replies, marks, abandoned };
   });
   return E.isLeft(decoded) ? E.left(decoded.left.message) : decoded;
+}
+
+/** The number of entries in the payload of a frame. It is 0 for a malformed one, which `decodeRun` refuses. */
+export function countEntries(payload: Bytes): number {
+  return orNull(() => new Reader(payload).varint()) ?? 0;
 }
 
 function writePoints(writer: Writer, points: readonly Point[]): void {

@@ -12,7 +12,15 @@ import { flushDriveCache } from "../../base/platform/drive_cache.ts";
 import { restrictOnWindows } from "../../base/platform/windows_access.ts";
 import { Problem } from "../../base/problem.ts";
 import { announcedLength, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
-import { checkSpanHeader, clusterIdIn, decodeRun, MAX_HEADER_BYTES, MAX_RUN_BYTES, type Run } from "./format.ts";
+import {
+  checkSpanHeader,
+  clusterIdIn,
+  countEntries,
+  decodeRun,
+  MAX_HEADER_BYTES,
+  MAX_RUN_BYTES,
+  type Run,
+} from "./format.ts";
 
 /** A file is synced in steps, because one large fsync could delay those of the Raft log. */
 const SYNC_BYTES = 16 << 20;
@@ -80,11 +88,20 @@ export class UnreadableSpan extends Problem {
   }
 }
 
-/** Yields each run with the bytes of its frame, and holds only one in memory. Throws an {@linkcode UnreadableSpan}. */
-export async function* readSpan(
+/** Yields each run, and holds only one in memory. Throws an {@linkcode UnreadableSpan}. */
+export async function* readSpan(folder: string, span: Span): AsyncGenerator<Run, void> {
+  for await (const { at, first, frame } of readFrames(folder, span)) {
+    const run = decodeRun(frame.subarray(FRAME_HEADER), first);
+    if (E.isLeft(run)) throw new UnreadableSpan(span, join(folder, span.name), at, run.left);
+    yield run.right;
+  }
+}
+
+/** Like `readSpan`, but only verifies the frame of each run. It begins at the offset `at`, with the entry `first`. */
+export async function* readFrames(
   folder: string,
   span: Span,
-): AsyncGenerator<{ readonly run: Run; readonly frame: Bytes }, void> {
+): AsyncGenerator<{ readonly frame: Bytes; readonly at: number; readonly first: number }, void> {
   const path = join(folder, span.name);
   const file = await fs.promises.open(path, "r");
   let at = 0;
@@ -103,11 +120,10 @@ export async function* readSpan(
       const frame = await readAt(file, at, FRAME_HEADER + length);
       const found = frameAt(frame, 0, MAX_RUN_BYTES);
       if (found.type !== "Frame") throw unreadable("the checksum of a run is wrong");
-      const run = decodeRun(found.payload, next);
-      if (E.isLeft(run)) throw unreadable(run.left);
-      next += run.right.entries.length;
+      const first = next;
+      next += countEntries(found.payload);
       if (next > span.last + 1) throw unreadable(`it continues after entry ${span.last}`);
-      yield { run: run.right, frame };
+      yield { frame, at, first };
       at += frame.length;
     }
     if (next <= span.last || at === begin.right) throw unreadable("it is truncated");

@@ -54,7 +54,7 @@ Deno.test("a base is due after a change, by its age or by the size of the entrie
     true,
   ]);
   assertEquals(isDue({ age: -2 * DAY_MS }), true, "after a reset of log time");
-  assertEquals([isDue({ entryBytes: 16 * MIB }), isDue({ entryBytes: 16 * MIB + 1 })], [false, true]);
-  assertEquals([20 * MIB, 20 * MIB + 1].map((entryBytes) => isDue({ baseBytes: 20 * MIB, entryBytes })), [false, true]);
+  assertEquals([isDue({ entryBytes: 64 * MIB }), isDue({ entryBytes: 64 * MIB + 1 })], [false, true]);
+  assertEquals([80 * MIB, 80 * MIB + 1].map((entryBytes) => isDue({ baseBytes: 80 * MIB, entryBytes })), [false, true]);
   assertEquals(isDue({ age: 9 * DAY_MS, entryBytes: 99 * MIB, lastIndex: 5 }), false);
 });
