@@ -11,6 +11,7 @@ import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { writeBackup } from "../../../effects/archive/backup_files.ts";
+import { orNull } from "../../../effects/base/or_null.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { readChunks } from "../../../effects/machine/sqlite/file/snapshot_files.ts";
 import { systemClock, systemDisk } from "../../../effects/mod.ts";
@@ -54,6 +55,13 @@ const QUIET = { integrityCheckMs: 86_400_000 };
 function cpuOf(pid: number, whose: "own" | "children" = "own"): number {
   const fields = fs.readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1].split(" ").map(Number);
   return (whose === "own" ? fields[11] + fields[12] : fields[13] + fields[14]) / 100;
+}
+
+/** How long the threads other than the main one have run or waited for a core, which on a busy machine is most of their time. */
+function workerSecondsOf(pid: number): number {
+  const threads = fs.readdirSync(`/proc/${pid}/task`).filter((thread) => thread !== `${pid}`);
+  const times = threads.map((thread) => orNull(() => fs.readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8")));
+  return times.flatMap((line) => line?.split(" ", 2) ?? []).reduce((sum, ns) => sum + Number(ns) / 1e9, 0);
 }
 
 /** Resolves with the command's CPU time. */
@@ -140,12 +148,16 @@ class Measurement {
       load: Deno.loadavg()[0],
     };
     console.log(name, JSON.stringify(figures, (_, value) => typeof value === "number" ? +value.toFixed(1) : value));
+    const warnings = this.#processes.lines.splice(0);
+    if (figures.elections) console.log(warnings.join("\n"));
   }
 
   async untilIdle(): Promise<void> {
-    for (let before = new Map<number, number>(); Math.max(...this.#since(before)) > 0.2;) {
-      before = this.#cpu();
+    const busy = (): number[] => [...this.#processes.children.values()].map(({ pid }) => workerSecondsOf(pid));
+    for (let isIdle = false; !isIdle;) {
+      const before = busy();
       await delay(3_000);
+      isIdle = busy().every((seconds, i) => Math.abs(seconds - before[i]) < 1);
     }
   }
 
