@@ -1,9 +1,13 @@
 // Earlier releases from the Git history run beside the current code, with each of them leading.
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { MIN_PEER_VERSION, MIN_RAISED_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
+import {
+  MIN_PEER_VERSION,
+  MIN_RAISED_VERSION,
+  supports,
+} from "../../../effects/runtime/node/state/cluster_versions.ts";
 import type { ClusterMember } from "../../../effects/embedded/mod.ts";
 import { startTieBreaker } from "../../../effects/embedded/replicate/tie_breaker.ts";
-import { right } from "../../support/either.ts";
+import { left, right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { Counter } from "../../runtime/node/counter.ts";
@@ -24,6 +28,7 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
       await t.step("RaftKV", () => shareRaftKv(old));
       await t.step("over TCP", () => shareOverTcp(old));
       await t.step("membership changes", () => changeMembers(old));
+      if (!supports(version, "erasure")) await t.step("no erasure", () => refuseErasure(old));
       await t.step("a store gains a job", () => gainJob(old));
       await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
       await t.step("a deploy of ephemeral members", () => deployFrom(old));
@@ -47,6 +52,14 @@ releaseTest("the newest release below the minimum is refused, and says why", asy
   assertStringIncludes((await cluster.run(events.next())).value.message, "Upgrade every node to 0.17.0 first");
   await events.return?.();
 });
+
+/** The old member would stop at the entry. */
+async function refuseErasure(old: Release): Promise<void> {
+  await using cluster = new MixedCluster(old, 1);
+  const [leader] = await startCounters(cluster);
+  assertEquals(Object(left(await cluster.run(leader.erase()))).reason, "NotReleased");
+  await cluster.assertHealthy();
+}
 
 async function shareRaftKv(old: Release): Promise<void> {
   for (const leader of [1, OLD]) {
