@@ -134,7 +134,7 @@ Deno.test("a hung volume delays a close by two seconds at most", async () => {
   await cluster.clock.advance(100);
 });
 
-Deno.test("a backlog that overflows leaves a gap, which a replay names, and a new base follows", async () => {
+releaseTest("a backlog that overflows leaves a gap, which a replay names, and a new base follows", async () => {
   const large = (): raft.StateMachine<number, string, null | undefined, number> => {
     const machine = summing();
     const { decode, encode } = machine.codec.command;
@@ -355,7 +355,7 @@ Deno.test("an erasure names the archive and its old epochs, and a replay passes 
   await assertHasAllCommands(cluster, cluster.directoryOf(1));
 });
 
-Deno.test("a cluster whose data was set back adds nothing to its later history, and says so", async () => {
+releaseTest("a cluster whose data was set back adds nothing to its later history, and says so", async () => {
   const data = tempDirectory();
   const onDisk = (name: string): Settings => ({ storage: raft.fileStorage(join(data, name)) });
   await using cluster = new ArchivingCluster(1);

@@ -4,12 +4,14 @@ import fs from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { exportDatabase, importDatabase, replayArchive } from "../../effects/archive/mod.ts";
+import { orNull } from "../../effects/base/or_null.ts";
 import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../effects/machine/sqlite/mod.ts";
 import * as raft from "../../effects/mod.ts";
 import { Cluster, IDS } from "../machine/sqlite/cluster.ts";
 import { ACCOUNTS, commandCodec, scripted, type Statement } from "../machine/sqlite/scripted.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
 import { ArchivingCluster, replay } from "./cluster.ts";
 
@@ -147,33 +149,59 @@ Deno.test("a node archives only confirmed rows, and a replay that changes other 
   assertLess(accepted.verifiedIndex, unconfirmed);
 });
 
-Deno.test("a cluster starts from a plain file with full text, triggers and rowids, which stays unchanged", async () => {
-  const source = plainFile(`pragma page_size = 1024; pragma journal_mode = wal; ${NOTES}
+releaseTest("erased rows expire from the archive, which still replays", async () => {
+  const directory = tempDirectory();
+  const definition = scripted("create table people (name text)");
+  const options = { archive: { directory, keepDays: 2 / 86_400 }, sessions: { rememberMs: 500 } };
+  await using cluster = await Cluster.running(definition, options);
+  const filesWithName = (): readonly string[] => {
+    const folder = join(directory, fs.readdirSync(directory)[0]);
+    return fs.readdirSync(folder).filter((name) =>
+      orNull(() => fs.readFileSync(join(folder, name)))?.includes("Ann Other")
+    );
+  };
+  await cluster.send([["insert into people values ('Ann Other'), ('Bob') returning name"]]);
+  await waitFor("the name in the archive", () => filesWithName().length > 0);
+  await cluster.send([["delete from people where rowid = 1"]]);
+  assertEquals(right(await cluster.node(1).erase({ timeoutMs: 60_000 })).unfinished, []);
+  await cluster.send([["insert into people values ('Cy')"]]);
+  await waitFor("its expiry", () => filesWithName().length === 0, { details: () => filesWithName().join() });
+  for (const id of IDS) await cluster.close(id);
+  const machine = sqliteMachineOf(definition, ":memory:");
+  await replayArchive(machine, directory, { logger, onCommand() {} });
+  assertEquals(await machine.query({ name: "rows", argument: "select name from people" }), [["Bob"], ["Cy"]]);
+});
+
+releaseTest(
+  "a cluster starts from a plain file with full text, triggers and rowids, which stays unchanged",
+  async () => {
+    const source = plainFile(`pragma page_size = 1024; pragma journal_mode = wal; ${NOTES}
     insert into authors (id, name) values (7, 'Ann'), (9, 'Bob'); delete from authors where id = 9;
     insert into notes (rowid, author, text) values (40, 7, 'red fox'), (90, 7, 'blue whale'); analyze;`);
-  const before = contentsOf(dirname(source));
-  const [seed, archive] = [join(tempDirectory(), "seed.backup"), tempDirectory()];
-  await importDatabase(scripted(NOTES), source, seed);
-  assertEquals([contentsOf(dirname(source)), fs.readdirSync(dirname(seed))], [before, ["seed.backup"]]);
-  {
-    await using cluster = await restoredFrom(seed, scripted(NOTES), archive);
-    assertEquals(await cluster.send([["insert into authors (name) values ('Cy') returning id"]]), [[10]]);
-    await cluster.send([["insert into notes values (10, 'grey fox')"]]);
-    assertEquals(await cluster.rows(1, "select rowid from search('fox') order by rowid"), [[40], [91]]);
-    assertEquals(cluster.lines.filter((line) => / (warn|error) .*(migration|database)/.test(line)), []);
-    await cluster.deploy(scripted(NOTES, "alter table notes add column tag text"));
-    await cluster.logged(/switch/i);
-  }
-  const { index, verifiedIndex } = await replayArchive(
-    sqliteMachineOf(scripted(NOTES, "alter table notes add column tag text"), ":memory:"),
-    archive,
+    const before = contentsOf(dirname(source));
+    const [seed, archive] = [join(tempDirectory(), "seed.backup"), tempDirectory()];
+    await importDatabase(scripted(NOTES), source, seed);
+    assertEquals([contentsOf(dirname(source)), fs.readdirSync(dirname(seed))], [before, ["seed.backup"]]);
     {
-      logger,
-      onCommand: () => {},
-    },
-  );
-  assertEquals(verifiedIndex, index);
-});
+      await using cluster = await restoredFrom(seed, scripted(NOTES), archive);
+      assertEquals(await cluster.send([["insert into authors (name) values ('Cy') returning id"]]), [[10]]);
+      await cluster.send([["insert into notes values (10, 'grey fox')"]]);
+      assertEquals(await cluster.rows(1, "select rowid from search('fox') order by rowid"), [[40], [91]]);
+      assertEquals(cluster.lines.filter((line) => / (warn|error) .*(migration|database)/.test(line)), []);
+      await cluster.deploy(scripted(NOTES, "alter table notes add column tag text"));
+      await cluster.logged(/switch/i);
+    }
+    const { index, verifiedIndex } = await replayArchive(
+      sqliteMachineOf(scripted(NOTES, "alter table notes add column tag text"), ":memory:"),
+      archive,
+      {
+        logger,
+        onCommand: () => {},
+      },
+    );
+    assertEquals(verifiedIndex, index);
+  },
+);
 
 Deno.test("an import includes what a killed program has left in its WAL", async () => {
   const source = plainFile(`pragma journal_mode = wal; ${ACCOUNTS}`);
