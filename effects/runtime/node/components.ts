@@ -307,6 +307,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       machine,
       releases,
       requests,
+      whyPaused: () => this.eraser.whyPaused(),
     });
     this.writeQueue = queue;
     this.earlyCommands = new EarlyCommands({ ...context, managed, queue, releases, requests, reads: () => this.reads });

@@ -1,10 +1,10 @@
 // `erase()` on real files.
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import fs from "node:fs";
 import { managedOf } from "../../../effects/machine/abilities.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { filesWith } from "../../support/directory.ts";
-import { right } from "../../support/either.ts";
+import { left, right } from "../../support/either.ts";
 import { waitFor } from "../../support/wait.ts";
 import { Cluster, IDS } from "./cluster.ts";
 import { scripted } from "./scripted.ts";
@@ -40,7 +40,11 @@ Deno.test("members erase in turn while commands and reports continue, and keep e
   let count = 0;
   const load = IDS.map(async (id) => {
     for (; isErasing; count++) {
-      right(await cluster.node(id).propose([["insert into calls values (?)", id]], PATIENT));
+      await waitFor("a write", async () => {
+        const result = await cluster.node(id).propose([["insert into calls values (?)", id]], PATIENT);
+        if (result._tag === "Left") assertMatch(Object(result.left).message, /rewriting its database/);
+        return result._tag === "Right";
+      });
       if (id === 2) right(await cluster.machine(id).report(cluster.node(id), "select count(*) from calls"));
     }
   });
@@ -58,6 +62,27 @@ Deno.test("members erase in turn while commands and reports continue, and keep e
   assertEquals(await cluster.rows(3, "select rowid from names('bob')"), [[2]]);
   assertEquals([(await cluster.digests()).length, cluster.lines.filter((line) => / error /.test(line))], [1, []]);
   assertEquals(IDS.map((id) => cluster.files(id)), IDS.map(() => ["state-2.db"]));
+});
+
+Deno.test("a member whose rewrite lasts rejects writes at once, and its peers take them", async () => {
+  await using cluster = await afterDelete();
+  const scrubber = managedOf(cluster.machine(3))!.scrubber!;
+  const scrub = scrubber.scrub.bind(scrubber);
+  const finish = Promise.withResolvers<void>();
+  scrubber.scrub = (erasure) => finish.promise.then(() => scrub(erasure));
+  const erasing = cluster.node(1).erase();
+  try {
+    const rejected = await waitFor("a rejection", async () => {
+      const result = await cluster.node(3).propose([], PATIENT);
+      return result._tag === "Left" && result;
+    });
+    assertEquals(Object(left(rejected)).reason, "Overloaded");
+    right(await cluster.node(1).propose([], PATIENT));
+  } finally {
+    finish.resolve();
+  }
+  assertEquals(right(await erasing).unfinished, []);
+  right(await cluster.node(3).propose([], PATIENT));
 });
 
 Deno.test("a member that was down gets an erased copy, and the result names a replaced database", async () => {

@@ -14,7 +14,7 @@ import type { JobStatus } from "./job_status.ts";
 /** Why a request was rejected without taking effect. */
 export type WhyRejected =
   | RejectReason
-  /** Too many requests are pending. */
+  /** Too many requests are pending, or the node is rewriting its database for `erase`. */
   | "Overloaded"
   /** The command can add data, and a voter's disk is nearly full. See `message`. */
   | "DiskFull"

@@ -46,10 +46,14 @@ const MAX_PEER_WAIT_MS = 60_000;
 
 const RETRY_MS = 60_000;
 
+const PAUSED = "This node is rewriting its database for an erasure. Use another node.";
+
 export class Eraser {
   readonly #parts: EraserParts;
   #phase: ErasurePhase = "Idle";
   #isRunning = false;
+  /** When the rewrite of the database began, while it lasts. */
+  #scrubBegan: number | null = null;
   /** The last attempt that has failed, with the latest request at its beginning. */
   #failure: { readonly reason: string; readonly at: number; readonly requested: number } | null = null;
 
@@ -89,6 +93,14 @@ export class Eraser {
 
   tick(): void {
     if (this.#isDue) void this.#run();
+  }
+
+  /** A rejection lets a caller use another node at once, whereas a timeout leaves the outcome unknown. */
+  whyPaused(): string | null {
+    if (this.#scrubBegan === null) return null;
+    const { clock, engine, settings } = this.#parts;
+    const isLong = clock.now() - this.#scrubBegan > settings.electionMs;
+    return isLong && engine.node.configuration.voters.length > 2 ? PAUSED : null;
   }
 
   async report(): Promise<MemberErasure> {
@@ -176,15 +188,16 @@ export class Eraser {
   }
 
   async #scrub(scrubber: Scrubber, cleared: number): Promise<void> {
-    const { applier, engine, leadership, machine } = this.#parts;
+    const { applier, clock, engine, leadership, machine } = this.#parts;
     const { configuration: { voters }, role } = engine.node;
     if (role === "leader" && voters.length > 1 && (machine.durability?.size?.() ?? 0) >= MIN_BYTES_FOR_TRANSFER) {
       await leadership.transfer({ to: O.none, reason: "Requested", removed: [] }, {});
     }
     await applier.runAtRest(async () => {
       this.#requireSound();
+      this.#scrubBegan = clock.now();
       await scrubber.scrub(cleared);
-    });
+    }).finally(() => this.#scrubBegan = null);
   }
 
   async #compactThrough(index: number): Promise<void> {

@@ -45,6 +45,8 @@ interface WriteQueueParts<Command, Reply> extends NodeContext {
   readonly arrivals: Arrivals;
   readonly disk: Pick<DiskWatch, "directory" | "fits" | "whyFull">;
   readonly requests: Requests;
+  /** Why this node will answer no write for a while, although its peers do, or null. */
+  readonly whyPaused?: () => string | null;
 }
 
 export class WriteQueue<Command, Reply> {
@@ -272,7 +274,7 @@ export class WriteQueue<Command, Reply> {
   #admit<A>(waiter: Waiter<EntryOutcome<Reply>, A>, bytes: number): boolean {
     const { engine, requests: { rejected } } = this.#parts;
     if (this.waiting.bytesLackingSpace > 0 && this.#whyOverloaded(bytes) !== null) this.giveWay();
-    const overload = this.#whyOverloaded(bytes);
+    const overload = this.#whyOverloaded(bytes) ?? this.#parts.whyPaused?.() ?? null;
     if (this.#isClosed) waiter.reject(rejected("Aborted"));
     else if (overload !== null) waiter.reject(rejected("Overloaded", overload));
     if (!waiter.waits) return false;
