@@ -14,6 +14,9 @@ import { Failure } from "../exit_code.ts";
 /** The download fails after this long without data. */
 const IDLE_TIMEOUT_MS = 60_000;
 
+/** The file is synced in steps, because one large fsync would delay those of a node on the same disk. */
+const SYNC_BYTES = 16 << 20;
+
 export interface Download {
   readonly body: ReadableStream<Bytes>;
   /** The announced size in bytes. */
@@ -135,6 +138,7 @@ async function copy({ body, size }: Download, file: DiskFile, clock: Clock, prog
       }
       if (chunk === "Broken") throw new Failure(`The connection broke after ${received} of ${size} bytes.`);
       file.write(chunk, received);
+      if (received % SYNC_BYTES + chunk.length >= SYNC_BYTES) await file.sync();
       received += chunk.length;
       if (received > size) throw new Failure(`Received more than the announced ${size} bytes.`);
       await progress(received);

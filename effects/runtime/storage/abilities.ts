@@ -2,7 +2,7 @@
 import type { EntryId } from "../../../core/entry.ts";
 import { declaredBy } from "../../base/abilities.ts";
 import type { AsidePlan } from "./set_aside.ts";
-import type { OpenStorage, Storage } from "./storage.ts";
+import type { OpenStorage, SnapshotWriter, Storage } from "./storage.ts";
 
 /** Those of an open storage. */
 export interface StorageAbilities {
@@ -21,6 +21,8 @@ export interface StorageAbilities {
    * because the storage does not know whether the snapshot is about to be installed.
    */
   deleteUninstalled(at: EntryId): void;
+  /** Null unless the disk is far behind `writer`. Writing on would then delay the log's fsyncs. */
+  backlogOf(writer: SnapshotWriter): Promise<void> | null;
   /** Null if the storage cannot promise to remove compacted entries from its files. */
   readonly eraser: LogEraser | null;
 }
@@ -40,6 +42,7 @@ const PLAIN_STORAGE: StorageAbilities = {
   missingFiles: () => [],
   logHeadroom: () => Infinity,
   deleteUninstalled: () => {},
+  backlogOf: () => null,
   eraser: null,
 };
 

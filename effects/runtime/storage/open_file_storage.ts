@@ -13,6 +13,7 @@ import type { Folder } from "./folder.ts";
 import type { StorageHealth } from "./health.ts";
 import type { LogWriter } from "./log/log_writer.ts";
 import type { Segments } from "./log/segments.ts";
+import { FileSnapshotWriter } from "./snapshots/snapshot_writers.ts";
 import type { StoredSnapshots } from "./snapshots/stored_snapshots.ts";
 import {
   type Found,
@@ -47,6 +48,7 @@ export class OpenFileStorage implements OpenStorage {
     missingFiles: () => this.#missingFiles(),
     logHeadroom: () => this.#parts.log.headroom,
     deleteUninstalled: (at) => this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at)),
+    backlogOf: (writer) => writer instanceof FileSnapshotWriter ? writer.backlog : null,
     eraser: {
       closeSegment: () => this.#closeSegment(),
       removeCompacted: () => this.#removeCompacted(),

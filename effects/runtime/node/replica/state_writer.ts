@@ -77,20 +77,23 @@ export class StateWriter<Command, Reply, Query, Answer> {
 
   /** Writes the current state to a file and resolves with its size. A file that fails is deleted. `need` may change meanwhile. */
   async write(create: () => SnapshotWriter, need: () => FileNeed): Promise<number> {
-    const { snapshotBytes } = this.#parts.disk;
+    const { abilities, disk: { snapshotBytes }, machine } = this.#parts;
     // The last size avoids starting a file that cannot fit, but it may be outdated.
     if (need() === "optional") this.#checkRoom(snapshotBytes, snapshotBytes, "optional");
     const writer = create();
     try {
       let size = 0;
       let checked = 0;
-      for await (const chunk of this.contents(this.#parts.abilities.machine.managed?.promptSnapshot?.())) {
+      for await (const chunk of this.contents(abilities.machine.managed?.promptSnapshot?.())) {
         size += chunk.length;
         if (size - checked >= SPACE_CHECK_BYTES) {
           checked = size;
           this.#checkRoom(chunk.length, checked, need());
         }
         writer.write(chunk);
+        // A state in memory may be paused until its snapshot ends, so it does not wait for the disk.
+        const backlog = machine.durability === undefined ? null : abilities.storage.backlogOf(writer);
+        if (backlog !== null) await backlog;
       }
       return await writer.finish();
     } catch (error) {

@@ -5,6 +5,7 @@ import type { StorageHealth } from "../health.ts";
 import type { StorageFailure } from "../storage.ts";
 
 const MAX_UNSYNCED_BYTES = 1 << 22;
+const MAX_BACKLOG_BYTES = 1 << 23;
 
 /** An append-only file that is synced in the background. */
 export class BackgroundSync {
@@ -42,6 +43,11 @@ export class BackgroundSync {
     if (this.#unsynced < MAX_UNSYNCED_BYTES || this.#syncing !== null) return;
     this.#unsynced = 0;
     this.#syncing = this.#syncOnce();
+  }
+
+  /** The sync in progress, if the writes are far ahead of it. A writer that awaits it keeps every sync short. */
+  get backlog(): Promise<void> | null {
+    return this.#unsynced >= MAX_BACKLOG_BYTES ? this.#syncing : null;
   }
 
   /** Resolves when everything is durable. */

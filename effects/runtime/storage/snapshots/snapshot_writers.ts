@@ -67,6 +67,11 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
     this.#flush();
   }
 
+  /** See `BackgroundSync`. */
+  get backlog(): Promise<void> | null {
+    return this.#file.backlog;
+  }
+
   finish(): Promise<number> {
     return this.#store.track(this.#end());
   }
