@@ -88,6 +88,7 @@ import "../runtime/node/replica/disk_view_test.ts";
 import "../runtime/node/replica/integrity_policy_test.ts";
 import "../runtime/node/replica/large_state_test.ts";
 import "../runtime/node/replica/marks/stored_format_test.ts";
+import "../runtime/node/replica/snapshot_progress_test.ts";
 import "../runtime/node/requests/exactly_once_test.ts";
 import "../runtime/node/requests/forwarded_proposals_test.ts";
 import "../runtime/node/requests/lease_test.ts";

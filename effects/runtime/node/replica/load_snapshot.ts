@@ -8,18 +8,24 @@ import {
   neededToStart,
 } from "../../../../core/disk/snapshots.ts";
 import type { Bytes, EntryId } from "../../../../core/entry.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import { spaceLimitOf } from "../../../base/input/no_space.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
 import { isDiskFull } from "../../storage/health.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { diskOf } from "../contract/disk_reserve.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
 import { restoreMachine } from "../state/snapshot_contents.ts";
+import { logProgress } from "./snapshot_progress.ts";
 
 export interface LoadParts<Command, Reply, Query, Answer> {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly storage: OpenStorage;
   readonly system: SystemState;
+  /** With both, a long load logs its progress. */
+  readonly clock?: Clock;
+  readonly logger?: Logger;
 }
 
 export interface NoRoom {
@@ -49,7 +55,7 @@ export interface LoadOptions {
  * Rejects with the state machine's error, unless its cause is that a volume of known size is full.
  */
 export async function loadSnapshot<Command, Reply, Query, Answer>(
-  { machine, storage, system }: LoadParts<Command, Reply, Query, Answer>,
+  { clock, logger, machine, storage, system }: LoadParts<Command, Reply, Query, Answer>,
   at: EntryId,
   { hasBackup = false, hasFailedBefore = false, isFromPeer = false, isRepair = false }: LoadOptions = {},
 ): Promise<LoadResult> {
@@ -63,10 +69,12 @@ export async function loadSnapshot<Command, Reply, Query, Answer>(
   const file = keepsFile ? stored : O.toNullable(storage.takeSnapshot?.(at) ?? O.none);
   if (file === null) return { type: "Missing" };
 
+  const progress = clock && logger && logProgress({ clock, logger }, "loading", size);
   let readBytes = 0;
   async function* counted(chunks: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
     for await (const chunk of chunks) {
       readBytes += chunk.length;
+      progress?.(readBytes);
       yield chunk;
     }
   }

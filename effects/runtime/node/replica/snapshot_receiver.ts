@@ -7,6 +7,7 @@ import { stopReason } from "../contract/failures.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { SnapshotOffers } from "./snapshot_offers.ts";
+import { logProgress } from "./snapshot_progress.ts";
 import type { SnapshotRoom } from "./snapshot_room.ts";
 
 interface ReceiverParts extends NodeContext {
@@ -53,9 +54,15 @@ export class IncomingSnapshots {
       receiver.pause();
       return E.left(declined);
     }
+    const progress = logProgress(this.#parts, "receiving", size);
+    let received = receiver.offset;
     return E.right({
       offset: receiver.offset,
-      write: (bytes) => guarded(() => receiver.write(bytes)),
+      write(bytes) {
+        guarded(() => receiver.write(bytes));
+        received += bytes.length;
+        progress(received);
+      },
       finish: async () => {
         const [, finished] = await Promise.all([beforeFinish(), receiver.finish().catch(failed)]);
         return finished;
