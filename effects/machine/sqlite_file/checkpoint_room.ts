@@ -75,6 +75,12 @@ export class CheckpointRoom {
     }
   }
 
+  /** Like `reserve`, after another connection's large commit. Zeros for gigabytes would block the thread without need. */
+  reserveIfTight(): void {
+    const growth = this.#databaseBytes() - this.#fileBytes();
+    if ((volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity) < 2 * growth + this.#maxCommitBytes) this.reserve();
+  }
+
   /** Releases the space that a killed process reserved for an uncommitted transaction. The WAL must be checkpointed. */
   trim(): void {
     this.#shrink(this.#databaseBytes());

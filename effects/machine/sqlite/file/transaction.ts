@@ -45,7 +45,7 @@ export class SharedTransaction {
     this.position = { index, time };
     this.version = version;
     this.isShrinking = true;
-    this.room.reserve();
+    this.room.reserveIfTight();
   }
 
   /** Call when a worker has committed. */

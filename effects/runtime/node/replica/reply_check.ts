@@ -129,6 +129,8 @@ export class ReplyCheck {
   /** Call when a snapshot has replaced the state. */
   restored(index: number): void {
     this.#exchange.restored(index);
+    // A comparison that is already named then suffices. By the next tick, later entries would need another one.
+    if (this.#hashed.index < index && this.#managed?.wantsComparison?.()) this.#exchange.want(index);
     this.#setHolding(false, WRONG_STATE);
   }
 
