@@ -1,6 +1,6 @@
 // Reports a process that exits before its members have closed, as frameworks do on SIGTERM.
-import process from "node:process";
 import type { Logger } from "../../base/logging/logger.ts";
+import { atExit } from "../../base/platform/at_exit.ts";
 import { threadState } from "../../base/platform/thread_state.ts";
 
 const EARLY_EXIT = "The process is exiting before `close` has finished. Its job is cut short, and an ephemeral " +
@@ -9,18 +9,18 @@ const EARLY_EXIT = "The process is exiting before `close` has finished. Its job 
 const REMEDY = "Await `close` before the process exits: in NestJS in `onModuleDestroy`, in Next.js in your own " +
   "signal listener with NEXT_MANUAL_SIG_HANDLE=true, and elsewhere in the framework's shutdown hook.";
 
-/** The members that have yet to close, and the one exit listener for all of them. */
-const PENDING = threadState("pendingCloses", { members: new Set<{ logger: Logger }>(), onExit: reportEarlyExit });
+/** The members that have yet to close. */
+const PENDING = threadState("closingMembers", { members: new Set<{ logger: Logger }>() });
 
 /** Logs an error if the process exits before `stopped` settles. */
 export function expectClose(stopped: Promise<unknown>, logger: Logger): void {
-  const { members, onExit } = PENDING;
+  const { members } = PENDING;
   const member = { logger };
-  if (members.size === 0) process.on("exit", onExit);
+  const cancel = atExit(() => reportEarlyExit());
   members.add(member);
   const forget = (): void => {
     members.delete(member);
-    if (members.size === 0) process.off("exit", onExit);
+    cancel();
   };
   stopped.then(forget, forget);
 }

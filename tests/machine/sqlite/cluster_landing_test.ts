@@ -9,7 +9,9 @@ import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
 import { CONFIG, succeed } from "../../examples/service_cluster.ts";
+import { inFolder } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
+import { runDeno } from "../../support/process.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { waitFor } from "../../support/wait.ts";
 import { Cluster, IDS } from "./cluster.ts";
@@ -261,6 +263,26 @@ Deno.test("a failed start and an archive count as no edit, and a failed start hi
   await failStart();
   assertEquals(await wasEdited(), true);
 });
+
+Deno.test("the runtime's checkpoint after an exit without `close` counts as no edit, but a later write does", () =>
+  inFolder(async (folder) => {
+    const program = fileURLToPath(new URL("exit_program.ts", import.meta.url));
+    assertEquals((await runDeno(["run", "-A", CONFIG, program, folder])).code, 0);
+    const path = findDatabase(`${folder}/sqlite`);
+    // Bun always closes the database at the exit, and Deno only sometimes.
+    const last = new DatabaseSync(path);
+    last.exec("pragma wal_checkpoint");
+    last.close();
+    for (const seconds of [0, 60]) {
+      const copy = `${folder}/${seconds}`;
+      fs.cpSync(`${folder}/sqlite`, copy, { recursive: true });
+      const { mtimeMs } = fs.statSync(`${copy}/closed`);
+      fs.utimesSync(findDatabase(copy), mtimeMs / 1000, mtimeMs / 1000 + seconds);
+      const managed = managedOf(sqliteMachineOf(scripted(), copy));
+      assertEquals(managed?.wasEdited?.(), seconds > 0);
+      await managed?.close?.();
+    }
+  }));
 
 Deno.test("a statement's own mistake is an outcome, even beside an index that an operator has added", async () => {
   await using cluster = await Cluster.running(scripted(), {}, [1]);

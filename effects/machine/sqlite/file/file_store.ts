@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Bytes } from "../../../../core/entry.ts";
 import { ABILITIES } from "../../../base/abilities.ts";
 import { watchPath } from "../../../base/disk/unlinked.ts";
+import { atExit } from "../../../base/platform/at_exit.ts";
 import { reasonOf } from "../../../base/reason.ts";
 import type { StateAbilities } from "../../abilities.ts";
 import type { ManagingNode } from "../../managed.ts";
@@ -59,6 +60,7 @@ export class FileStore implements Store {
   /** Whether a snapshot has replaced the database, and no comparison was requested since. */
   #isNew = false;
   #closing: Promise<void> | null = null;
+  readonly #cancelExitNote: () => void;
 
   constructor(directory: string) {
     const files = new DatabaseFiles(directory);
@@ -70,6 +72,9 @@ export class FileStore implements Store {
     this.#isUnlinked = isUnlinked;
     this.#scrubbed = scrubbed;
     writer.transaction.wasEdited = index > 0 && files.wasTouched;
+    this.#cancelExitNote = atExit(() => {
+      if (!this.#writer.transaction.wasEdited) files.noteExit();
+    });
     this.durability = {
       index,
       records,
@@ -304,6 +309,7 @@ export class FileStore implements Store {
       this.#retiring,
     ]).then(
       () => {
+        this.#cancelExitNote();
         // The note would hide an edit that no node has learned of.
         if (!this.#writer.transaction.wasEdited) this.#files.noteClosed();
         this.#files.unlock();

@@ -21,6 +21,10 @@ const OBSOLETE = /^state-(\d+)\.obsolete$/;
 const KEPT = /^replaced-\d+\.db(-wal)?$|^corrupt-[\d-]+\.wal$/;
 /** A file with the size and modification time of the database at the last shutdown, which reveals edits since. */
 const NOTE = "closed";
+/** The note of a process that has exited with the database open. Deno and Bun may then close it, which writes to it. */
+const EXITED = "exited\n";
+/** A write within this time after such an exit counts as the runtime's. Otherwise only the regular digests find it. */
+const EXIT_MS = 10_000;
 const TEMPORARY = /^temporary-\d+\.db(-wal|-shm|-journal)?$/;
 
 /** The database itself comes first: without it, the others mean nothing. */
@@ -124,6 +128,11 @@ export class DatabaseFiles {
     O.tryCatch(() => fs.writeFileSync(join(this.directory, NOTE), this.#fingerprint, { mode: 0o600 }));
   }
 
+  /** Call when the process exits with the database open. */
+  noteExit(): void {
+    O.tryCatch(() => fs.writeFileSync(join(this.directory, NOTE), EXITED, { mode: 0o600 }));
+  }
+
   /** Creates an empty file, which the next start deletes. */
   newTemporary(): string {
     const path = join(this.directory, `temporary-${++this.#temporaries}.db`);
@@ -187,8 +196,10 @@ export class DatabaseFiles {
   /** An archive, such as one of `tar`, keeps only the whole seconds of a modification time. */
   #matchesNote(): boolean {
     const fingerprint = this.#fingerprint;
-    const note = O.tryCatch(() => fs.readFileSync(join(this.directory, NOTE), "utf8"));
-    return O.isSome(note) && [note.value, note.value.replace(/\d{3}\n$/, "000\n")].includes(fingerprint);
+    const path = join(this.directory, NOTE);
+    const note = O.toNullable(O.tryCatch(() => fs.readFileSync(path, "utf8")));
+    if (note === EXITED) return fs.statSync(this.path).mtimeMs < fs.statSync(path).mtimeMs + EXIT_MS;
+    return note !== null && [note, note.replace(/\d{3}\n$/, "000\n")].includes(fingerprint);
   }
 
   /** A WAL without its database counts too, because SQLite would apply it to a new one of that name. */
