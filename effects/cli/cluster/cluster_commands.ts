@@ -16,6 +16,7 @@ import {
   readVariable,
   recoverOptions,
   releaseOptions,
+  repairOptions,
   restoreOptions,
   serveOptions,
   startOptions,
@@ -139,6 +140,21 @@ export const eraseCommand: CliCommand<typeof eraseOptions> = command({
   load: async () => (await import("./erase.ts")).erase,
 });
 
+export const repairCommand: CliCommand<typeof repairOptions> = command({
+  name: "repair",
+  summary: "replace one node's state with that of another",
+  description:
+    "For a service whose nodes differ, if no majority decides between them. It returns when the node has begun to get " +
+    "the other's state, and `status` shows when that is done. The replaced state stays on disk. For a machine in SQLite, " +
+    `it refuses a choice that could undo an acknowledged result, and names a safe one.\n\n${ACTION_RULE}`,
+  examples: [
+    "deno run -A effects/cli.ts repair --http 127.0.0.1:9002 --from 1",
+    "deno run -A effects/cli.ts repair --http db2:9001 --from 1 --tls-ca ca.pem --token-file token",
+  ],
+  parameters: repairOptions,
+  load: async () => (await import("./repair.ts")).repair,
+});
+
 export const restoreCommand: CliCommand<typeof restoreOptions> = command({
   name: "restore",
   summary: "start a new cluster from a backup",
@@ -213,6 +229,7 @@ export const clusterCommands: readonly AnyCommand[] = [
   membersCommand,
   releaseCommand,
   eraseCommand,
+  repairCommand,
   backupCommand,
   restoreCommand,
   recoverCommand,

@@ -164,6 +164,14 @@ export const releaseOptions = actionOptions;
 
 export type ReleaseOptions = ValuesOf<typeof releaseOptions>;
 
+export const repairOptions = {
+  from: required("<id>", "the node whose state is right", positive),
+  ...actionOptions,
+  http: required("<host:port>", "the address of the monitor of the node to repair", address),
+};
+
+export type RepairOptions = ValuesOf<typeof repairOptions>;
+
 export const restoreOptions = {
   file: argument("<file>", "the backup, which may be gzipped, or - for standard input", text),
   newCluster: flag("required: confirms that this starts a new cluster"),

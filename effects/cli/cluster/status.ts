@@ -101,7 +101,11 @@ async function bestStatusOf(
     if (best === undefined || answer.right.members.length > 0) best = answer.right;
     if (best.health !== "unavailable") break;
   }
-  return best === undefined ? refused(`No node returned its status: ${failures.join(", ")}.`) : E.right(best);
+  if (best !== undefined) return E.right(best);
+  return refused(
+    `No node returned its status: ${failures.join(", ")}. If the processes run, read their standard error, which ` +
+      "names a command that never ends.",
+  );
 }
 
 function baseUrl(node: string, tls: TlsChoice): Either<Problem, string> {

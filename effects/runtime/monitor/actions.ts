@@ -43,6 +43,10 @@ interface TransferBody {
   readonly to?: NodeId;
 }
 
+interface RepairBody {
+  readonly from: NodeId;
+}
+
 export function postMembers(call: ActionCall): HttpResult {
   return withJson(withLongTimeout(call), ChangesBody, MAX_JSON_SIZE, (body, options) => {
     const changes = changesOf(body);
@@ -67,6 +71,19 @@ export function postErase(call: NodeCall<Pick<AnyNode, "erase" | "id" | "status"
     TE.flatMap((options) =>
       callNode(call, "write", (node) => node.erase(options), (erasure) => E.right(jsonReply(erasure)))
     ),
+  );
+}
+
+/** Unlike the other routes, it changes only the node that gets the request, and responds when the repair has started. */
+export function postRepair(call: NodeCall<Pick<AnyNode, "id" | "repairFrom" | "status">>): HttpResult {
+  const repairFrom = call.service.node.repairFrom?.bind(call.service.node);
+  if (repairFrom === undefined) return TE.left(problem(501, "NotUnderstood", "This node has no repairFrom method."));
+  const { id } = call.service.node;
+  return withJson(
+    withLongTimeout(call),
+    RepairBody,
+    MAX_JSON_SIZE,
+    ({ from }) => callNode(call, "write", () => repairFrom(from), () => E.right(jsonReply({ id, from }))),
   );
 }
 
@@ -168,6 +185,8 @@ const ChangesBody: t.Type<ChangesBody> = exactly("MemberChanges", {}, {
 });
 
 const TransferBody: t.Type<TransferBody> = exactly("Transfer", {}, { to: Id });
+
+const RepairBody: t.Type<RepairBody> = exactly("Repair", { from: Id }, {});
 
 const invalidId = (id: string): HttpProblem =>
   badRequest(`The member id must be a positive integer, got ${quote(id)}.`);

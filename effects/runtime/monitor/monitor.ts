@@ -21,7 +21,7 @@ import type { RaftNode } from "../node/contract/raft_node.ts";
 import type { NodeSettings } from "../node/contract/settings.ts";
 import type { Address } from "../storage/storage.ts";
 import { isLoopback, parseAddress, parseReachable } from "../transport/address.ts";
-import { type OperatedNode, postErase, postMembers, postRelease } from "./actions.ts";
+import { type OperatedNode, postErase, postMembers, postRelease, postRepair } from "./actions.ts";
 import { expiryGauge, NodeHistograms } from "./node_metrics.ts";
 import { nodeHandler, type Routes } from "./node_server.ts";
 import type { MonitorOptions } from "../node/contract/monitor_options.ts";
@@ -35,7 +35,10 @@ export type MonitorSettings = Pick<
   "clients" | "clock" | "logger" | "meters" | "monitor"
 >;
 
-type ServedNode = MonitoredNode & OperatedNode & Pick<RaftNode<never, unknown, never, unknown>, "erase" | "release">;
+type ServedNode =
+  & MonitoredNode
+  & OperatedNode
+  & Pick<RaftNode<never, unknown, never, unknown>, "erase" | "release" | "repairFrom">;
 type Service = NodeService<ServedNode>;
 
 /** A request that changes the cluster has the rule of a backup: it is local, or has the full token over TLS. */
@@ -55,6 +58,7 @@ function routesOf({ admin = false }: MonitorOptions): Routes<Service> {
     endpoint("/members", { GET: withPreconditions(getMembers), POST: action(postMembers) }, ACTION),
     endpoint("/release", { POST: action(postRelease) }, ACTION),
     endpoint("/erase", { POST: action(postErase) }, ACTION),
+    endpoint("/repair", { POST: action(postRepair) }, ACTION),
   ];
   return {
     endpoints,

@@ -1,9 +1,10 @@
-// The commands `members`, `release` and `erase`, through the monitors of a service on real ports. Its nodes run on simulated time.
+// The commands `members`, `release`, `erase` and `repair`, through the monitors of a service on real ports. Its nodes run on simulated time.
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import {
   eraseCommand,
   membersCommand,
   releaseCommand,
+  repairCommand,
   statusCommand,
 } from "../../../effects/cli/cluster/cluster_commands.ts";
 import type { CliCommand } from "../../../effects/cli/command.ts";
@@ -81,6 +82,15 @@ test("erase succeeds only if every member has finished", async () => {
   assertMatch(await run(eraseCommand, { json: true }), /^1\n{"index":\d+,"unfinished":\[{"member":3,/);
 });
 
+test("repair replaces the state of the node that it is sent to", async () => {
+  await using cluster = await service({ admin: true });
+  const { billing, run } = cluster;
+  assertMatch(await run(repairCommand, { from: "1" }), /^2\nerror: Cannot start the repair .*other than node 1/);
+  assertEquals(await run(repairCommand, { from: "2", json: true }), '0\n{"id":1,"from":2}');
+  assertEquals(await billing.clock.runUntil(() => billing.node(1).status().integrity === undefined, 60_000), true);
+  assertMatch(await run(repairCommand, { from: "3" }), /^0\nNode 1 is getting the state of node 3/);
+});
+
 test("a monitor changes nothing unless its service allows that", async () => {
   await using cluster = await service({});
   assertMatch(await cluster.run(membersCommand, { remove: ["3"] }), /^2\n.*admin: true/);
@@ -91,7 +101,7 @@ test("a monitor changes nothing unless its service allows that", async () => {
 test("a change needs the full token, and TLS if it comes from another machine", async () => {
   await using cluster = await service({ admin: true, token: "full", readToken: "read" });
   const full = { authorization: "Bearer full" };
-  for (const path of ["/members", "/release", "/erase"]) {
+  for (const path of ["/members", "/release", "/erase", "/repair"]) {
     assertMatch(await cluster.post(path, {}), /^401/);
     assertMatch(await cluster.post(path, { authorization: "Bearer read" }), /^403/);
     assertMatch(await cluster.post(path, { ...full, "x-forwarded-for": "203.0.113.9" }), /^403.*only over TLS/);

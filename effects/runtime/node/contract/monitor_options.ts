@@ -10,7 +10,7 @@ export type TokenSource = string | { readonly file: string } | { readonly env: s
 
 /**
  * Configures the HTTP server for a node's probes, metrics and status page, and for the commands `status`, `doctor`,
- * `backup`, `members`, `release` and `erase`.
+ * `backup`, `members`, `release`, `erase` and `repair`.
  *
  * @category Running a node
  */
@@ -24,7 +24,7 @@ export interface MonitorOptions {
   /** A second token, which allows neither a backup nor a change. It needs `token`. Default: none. */
   readonly readToken?: TokenSource;
   /**
-   * Lets the commands `members`, `release` and `erase` change the cluster. Like a backup, they need `token` if there is one,
+   * Lets the commands `members`, `release`, `erase` and `repair` change the cluster. Like a backup, they need `token` if there is one,
    * and `tls` if they come from another machine. Default: false.
    */
   readonly admin?: boolean;
