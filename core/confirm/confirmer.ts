@@ -18,9 +18,11 @@ export interface Ballot {
   readonly vote: Result;
   /** The node's results are confirmed up to this index. */
   readonly confirmed: number;
-  /** The latest confirmed result whose hash it knows. After a restart, that may be older than `confirmed`. */
+  /** The latest confirmed result whose hash it knows, which may be older than `confirmed`. */
   readonly proof: Result;
 }
+
+export const NO_BALLOT: Ballot = { vote: NO_RESULT, confirmed: 0, proof: NO_RESULT };
 
 /** What a node knows about one peer. */
 export interface Peer {
@@ -48,6 +50,8 @@ export interface Confirmer extends Ballot {
   readonly changedAt: number;
   /** How often this process has computed a wrong result. */
   readonly mistakes: number;
+  /** Whether the operator has asked for the awaited snapshot. */
+  readonly isRequested: boolean;
 }
 
 /** The node as of its applied index. */
@@ -76,11 +80,11 @@ export type ConfirmerEvent =
     readonly hasOtherVoters: boolean;
     readonly view: View;
   }
-  /** The operator has chosen a peer's state. */
-  | { readonly type: "Withdrawn" };
+  /** The operator has chosen the state of `donor`, and `objectionTo` has found nothing against that. */
+  | { readonly type: "Requested"; readonly donor: NodeId };
 
 export type ConfirmerAction =
-  /** Store the vote and the confirmed index, before a ballot or a result leaves the node. */
+  /** Store the node's ballot, before it or a result leaves the node. */
   | { readonly type: "Store" }
   /** Replace the state, because the majority has had `proof`, as node `by` reports. */
   | { readonly type: "Outvoted"; readonly by: NodeId; readonly proof: Result }
@@ -96,17 +100,18 @@ const STORE: ConfirmerAction = { type: "Store" };
 const STORING: readonly ConfirmerAction[] = [STORE];
 const NO_ACTIONS: readonly ConfirmerAction[] = [];
 
-/** `vote` is that of the last run, or `NO_RESULT`. `applied` is the index of the state from which the node starts. */
-export function startConfirmer(id: NodeId, { confirmed, vote }: Omit<Ballot, "proof">, applied: number): Confirmer {
+/** The ballot is that of the last run, or `NO_BALLOT`. `applied` is the index of the state from which the node starts. */
+export function startConfirmer(id: NodeId, { confirmed, proof, vote }: Ballot, applied: number): Confirmer {
   return {
     id,
     vote,
     confirmed,
-    proof: vote.index <= confirmed ? vote : NO_RESULT,
+    proof,
     standing: "Replaying",
     peers: new Map(),
     changedAt: applied,
     mistakes: 0,
+    isRequested: false,
   };
 }
 
@@ -123,8 +128,10 @@ export function stepConfirmer(confirmer: Confirmer, event: ConfirmerEvent): Conf
       const changedAt = event.hasOtherVoters ? event.index : confirmer.changedAt;
       return review({ ...confirmer, changedAt, peers }, event.view);
     }
-    case "Withdrawn":
-      return [{ ...confirmer, standing: "Awaiting", vote: NO_RESULT }, NO_ACTIONS];
+    case "Requested": {
+      const vote = mustWithdraw(confirmer, event.donor) ? NO_RESULT : confirmer.vote;
+      return [{ ...confirmer, standing: "Awaiting", vote, isRequested: true }, NO_ACTIONS];
+    }
   }
 }
 
@@ -152,7 +159,7 @@ function afterMistake(confirmer: Confirmer, { isEdited }: View): Confirmer {
 /** Nothing that was known about the old state holds for the copy, so the peers' last ballots are compared again. */
 function afterCopying(confirmer: Confirmer, { index }: Result): Confirmer {
   const peers = [...confirmer.peers].map(([id, { last }]): readonly [NodeId, Peer] => [id, newPeer(last)]);
-  return { ...confirmer, confirmed: 0, proof: NO_RESULT, peers: new Map(peers), changedAt: index };
+  return { ...confirmer, confirmed: 0, proof: NO_RESULT, peers: new Map(peers), changedAt: index, isRequested: false };
 }
 
 function newPeer(ballot: Ballot): Peer {
@@ -182,7 +189,8 @@ function review(confirmer: Confirmer, view: View): ConfirmerStep {
     }
     reviewed = { ...reviewed, peers: new Map(reviewed.peers).set(id, peer) };
   }
-  return [withProof(reviewed, resultOfMajority(reviewed, view)), NO_ACTIONS];
+  const counted = withProof(reviewed, resultOfMajority(reviewed, view));
+  return [counted, counted.confirmed > confirmer.confirmed ? STORING : NO_ACTIONS];
 }
 
 function matches({ hash, index }: Result, view: View): boolean {
@@ -240,6 +248,52 @@ export function mayCopyFrom({ peers, vote }: Confirmer, donor: NodeId): boolean 
   return vote.index <= (peers.get(donor)?.last.confirmed ?? 0);
 }
 
+/** A member's answer to a node that is about to be repaired. */
+export type Statement = Pick<Confirmer, "confirmed" | "standing" | "vote">;
+
+/** Why the operator's choice of a donor could contradict a result that has left the cluster, or could never finish. */
+export type Objection =
+  | { readonly type: "Silent"; readonly member: NodeId }
+  /** The donor has no valid state itself. */
+  | { readonly type: "Unfit"; readonly member: NodeId }
+  /** The member has yet to compute the results that differ, and may decide between them. */
+  | { readonly type: "Undecided"; readonly member: NodeId }
+  /** The member has confirmed more than the donor. `isFit` says whether it can be the donor instead. */
+  | { readonly type: "Behind"; readonly member: NodeId; readonly isFit: boolean };
+
+/** `statements` has the present one of each other member, or null for a member that has not answered. */
+export function objectionTo(
+  confirmer: Confirmer,
+  donor: NodeId,
+  statements: ReadonlyMap<NodeId, Statement | null>,
+): Objection | null {
+  const ofDonor = statements.get(donor) ?? null;
+  if (ofDonor === null) return { type: "Silent", member: donor };
+  if (ofDonor.standing !== "Voting") return { type: "Unfit", member: donor };
+  if (!mustWithdraw(confirmer, donor)) return null;
+  // Any member may have counted this node's vote, and have answered a client.
+  let behind: Objection | null = null;
+  let furthest = ofDonor;
+  for (const [member, statement] of new Map(statements).set(confirmer.id, confirmer)) {
+    if (statement === null) return { type: "Silent", member };
+    const { confirmed, standing, vote } = statement;
+    const isFit = standing === "Voting";
+    if (standing === "Replaying" || (isFit && vote.index < confirmer.vote.index)) return { type: "Undecided", member };
+    if (confirmed > furthest.confirmed || (confirmed === furthest.confirmed && behind !== null && isFit)) {
+      behind = { type: "Behind", member, isFit };
+      furthest = statement;
+    }
+  }
+  return behind;
+}
+
+/** The vote can stay if the donor has confirmed that far, or will do so because it agrees. */
+function mustWithdraw(confirmer: Confirmer, donor: NodeId): boolean {
+  if (confirmer.isRequested) return true;
+  const agrees = confirmer.standing === "Voting" && confirmer.peers.get(donor)?.differsAt === 0;
+  return !agrees && !mayCopyFrom(confirmer, donor);
+}
+
 /**
  * Whether a leader may propose that `voters` become the voters. The majorities before and after one change overlap, but not those
  * two changes apart. So a majority of the new voters must first share the confirmed results up to the previous change, and also
@@ -262,7 +316,6 @@ export function haltsDeploy({ mistakes }: Confirmer): boolean {
 }
 
 /** After its second mistake, a node asks for no further repair unless the operator does, because it would differ again. */
-export function hasGivenUp({ mistakes, standing, vote }: Confirmer): boolean {
-  const isWithdrawn = vote.index === 0;
-  return standing === "Awaiting" && mistakes > 1 && !isWithdrawn;
+export function hasGivenUp({ isRequested, mistakes, standing }: Confirmer): boolean {
+  return standing === "Awaiting" && mistakes > 1 && !isRequested;
 }

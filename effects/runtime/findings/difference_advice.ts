@@ -10,6 +10,12 @@ export const FAILING_TEST: string = "To get a failing test of a machine of `stat
 /** For a machine in SQLite whose commands have changed other rows. */
 export const RESULTS_RUNBOOK = "See docs/guides/troubleshooting.md#results-differ";
 
+/** Rolling back against a majority would only move the difference to the next node. */
+export const RESULTS_ADVICE: string =
+  "Halt the deploy, and start any voter that is down. Restart each node that fails " +
+  "/ready with the code that most voters run now: the previous release, unless most of them have the new one. If no " +
+  `majority decides, give all nodes the same code, and run \`raftfold repair\`. ${RESULTS_RUNBOOK}`;
+
 /** For nodes whose states or replies differ from each other. `protocols` names the client addresses of the nodes. */
 export function replicaAdvice(protocols: readonly string[]): string {
   if (protocols.includes("resp")) {

@@ -182,6 +182,7 @@ export type AlertCode =
   | "HeapFull"
   | "MigrationFailed"
   | "NoRoomToApply"
+  | "ResultsDiffer"
   | "ReplicasDiffer"
   | "SlowLeader"
   | "UnreadableState";

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { newestExpect } from "../../../core/forming/wanted_voters.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { nodesOf } from "./affected_nodes.ts";
-import { replicaAdvice } from "./difference_advice.ts";
+import { replicaAdvice, RESULTS_ADVICE } from "./difference_advice.ts";
 import type { AlertCode, Cause, Finding } from "./finding.ts";
 
 /** What the advice depends on besides the findings. */
@@ -107,6 +107,7 @@ function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {
 }
 
 function resolveDifference({ findings, protocols }: Trouble): Steps {
+  if (nodesWithAlert(findings, "ResultsDiffer").length > 0) return [RESULTS_ADVICE];
   return nodesWithAlert(findings, "ReplicasDiffer").length > 0 ? [replicaAdvice(protocols)] : [];
 }
 

@@ -59,7 +59,7 @@ export function getReady(call: NodeCall): HttpResult {
 
 /** Why a node that has caught up must still hold up a rollout, or null. */
 function whyNotReady(node: MonitoredNode, { forming, id, integrity, machine, members }: Status): string | null {
-  if (integrity?.haltsDeploy) return "this process has computed a wrong result; `raftfold status` shows the entry";
+  if (integrity?.haltsDeploy) return "the node has changed other rows than a peer; `raftfold status` shows the entry";
   // A program's own wrapper of a node may lack the journal.
   if (node.journal?.alarms?.().some(({ code }) => code === "UnreadableState")) {
     return "this release cannot read the state; `raftfold status` shows the error";

@@ -18,7 +18,7 @@ interface Member {
   readonly applied: number;
   /** The index of the snapshot from which the state has come. A kill loses what was applied since, unless it was committed. */
   readonly origin: number;
-  readonly stored: Omit<confirmers.Ballot, "proof">;
+  readonly stored: confirmers.Ballot;
 }
 
 interface World {
@@ -43,9 +43,11 @@ interface Scenario {
   readonly copies?: number;
   /** Whether ballots travel only to and from the first member with each code, as between leaders and followers. */
   readonly isStar?: boolean;
+  /** Whether an operator may choose the donor of a snapshot, once all ballots have arrived. */
+  readonly hasOperator?: boolean;
 }
 
-type Rule = 3 | 4 | 5 | 6 | 7;
+type Rule = 3 | 4 | 5 | 6 | 7 | "objections";
 
 class Violation extends Error {}
 
@@ -56,7 +58,7 @@ class Model {
 
   initial(): World {
     const { codes, copies = 0, kills = 0 } = this.scenario;
-    const stored = { vote: confirmers.NO_RESULT, confirmed: 0 };
+    const stored = confirmers.NO_BALLOT;
     const members = [...codes].map((code, i) =>
       this.#start({ code: code as Code, state: "", applied: 0, origin: 0, stored }, i + 1)
     );
@@ -76,6 +78,12 @@ class Model {
         }
         if (world.copies > 0 && this.#mayCopy(heard, peer)) {
           yield this.#with({ ...world, copies: world.copies - 1 }, this.#copy(heard, peer));
+        }
+        if (world.copies > 0 && this.#mayChoose(world, member, peer)) {
+          const requested = this.#step(member, () => ({ type: "Requested", donor: peer.confirmer.id }));
+          if (this.#mayCopy(requested, peer)) {
+            yield this.#with({ ...world, copies: world.copies - 1 }, this.#copy(requested, peer));
+          }
         }
       }
       if (world.kills > 0) {
@@ -177,12 +185,16 @@ class Model {
 
   #step(member: Member, event: (view: confirmers.View) => confirmers.ConfirmerEvent): Member {
     const [confirmer, actions] = confirmers.stepConfirmer(member.confirmer, event(this.#view(member)));
-    const { confirmed, vote } = confirmer;
-    return { ...member, confirmer, ...actions.some(({ type }) => type === "Store") && { stored: { confirmed, vote } } };
+    const { confirmed, proof, vote } = confirmer;
+    return {
+      ...member,
+      confirmer,
+      ...actions.some(({ type }) => type === "Store") && { stored: { confirmed, proof, vote } },
+    };
   }
 
   #start(member: Omit<Member, "confirmer">, id: number): Member {
-    const stored = this.without === 5 ? { vote: confirmers.NO_RESULT, confirmed: 0 } : member.stored;
+    const stored = this.without === 5 ? confirmers.NO_BALLOT : member.stored;
     return this.#paused({ ...member, confirmer: confirmers.startConfirmer(id, stored, member.applied) });
   }
 
@@ -215,6 +227,20 @@ class Model {
       donor.applied >= member.confirmer.vote.index;
   }
 
+  #mayChoose(world: World, { confirmer }: Member, donor: Member): boolean {
+    const { members } = world;
+    const isAtRest = (member: Member): boolean =>
+      members.every((peer) =>
+        peer === member ||
+        keyOf({ ...world, members: members.map((one) => one === member ? this.#hear(one, peer) : one) }) ===
+          keyOf(world)
+      );
+    if (!this.scenario.hasOperator || !members.every(isAtRest)) return false;
+    const statements = new Map(members.map((member) => [member.confirmer.id, member.confirmer]));
+    statements.delete(confirmer.id);
+    return this.without === "objections" || confirmers.objectionTo(confirmer, donor.confirmer.id, statements) === null;
+  }
+
   #copy(before: Member, { applied, state }: Member): Member {
     const member = { ...before, applied, state, origin: applied };
     return this.#step(member, (view) => ({ type: "Restored", result: this.#resultOf(member), view }));
@@ -240,7 +266,7 @@ function keyOf({ members, ...rest }: World): string {
     const agreed = members.map((_, i) => peers.get(i + 1)?.agreed.index ?? 0).map((at) =>
       rest.isChanging || at > proof.index ? at : 0
     );
-    const kept = rest.kills > 0 ? [stored.vote.hash, stored.confirmed] : [];
+    const kept = rest.kills > 0 ? [stored.vote.hash, stored.confirmed, stored.proof.hash] : [];
     const own = [vote.hash, confirmed, proof.hash, standing[0], mistakes, rest.isChanging ? changedAt : 0];
     return [applied, code, origin, state, ...own, ...agreed, ...kept].join();
   });
@@ -284,6 +310,8 @@ const REPLACEMENT: Scenario = {
   kills: 1,
 };
 
+const REPAIR: Scenario = { voters: upTo(3), codes: "rrw", log: TWO, kills: 1, copies: 1, hasOperator: true };
+
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "one voter and a learner": { voters: [1], codes: "rw", log: TWO, kills: 2, copies: 1 },
   "two voters": { voters: upTo(2), codes: "rw", log: TWO, kills: 2, copies: 1 },
@@ -293,6 +321,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   "four voters": { voters: upTo(4), codes: "rrrw", log: ONE, kills: 1, copies: 1, isStar: !isFullRun },
   "five voters": { voters: upTo(5), codes: "rrrww", log: ONE, copies: 1, isStar: true },
   "a voter is replaced": REPLACEMENT,
+  "an operator repairs one of two voters": { ...REPAIR, voters: upTo(2), codes: "rw", kills: 2 },
+  "an operator repairs one of three voters": REPAIR,
   ...isFullRun && { "five voters and a kill": { voters: upTo(5), codes: "rrrww", log: ONE, kills: 1, isStar: true } },
 };
 
@@ -306,8 +336,11 @@ Deno.test("no result that has left a node is contradicted, and a healthy cluster
   }
 });
 
-Deno.test("the check fails without any one of the rules 3 to 7", () => {
-  const cases = [[3, WRONG_NODE], [4, WRONG_NODE], [5, KILL], [6, SNAPSHOT], [7, REPLACEMENT]] as const;
+Deno.test("the check fails without any one of the rules 3 to 7, or if an operator may choose any donor", () => {
+  const cases = [[3, WRONG_NODE], [4, WRONG_NODE], [5, KILL], [6, SNAPSHOT], [7, REPLACEMENT], [
+    "objections",
+    REPAIR,
+  ]] as const;
   for (const [rule, scenario] of cases) {
     assertMatch(`${explore(scenario, rule)}`, rule === 4 ? /does not halt/ : /contradicts/, `rule ${rule}`);
   }

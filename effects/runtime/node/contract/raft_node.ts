@@ -396,7 +396,8 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   erase(options?: Omit<RequestOptions, "idempotencyKey">): Promise<Either<ProposeError, Erasure>>;
   /**
    * Starts replacing this node's state with that of the member `donor`, after replicas were reported to differ. Resolves
-   * when the repair has started; `status().integrity` shows when it is done. The replaced state is kept on disk.
+   * when the repair has started; `status().integrity` shows when it is done. The replaced state is kept on disk. For a
+   * machine in SQLite, it refuses a donor that could undo an acknowledged result.
    */
   repairFrom?(donor: NodeId): Promise<Either<ProposalRejected, void>>;
   /** Shuts down gracefully. A leader first transfers leadership, unless `transferLeadership` is false. */

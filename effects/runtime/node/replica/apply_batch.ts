@@ -216,7 +216,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     switch (verdict.type) {
       case "Apply": {
         const decoded = this.#codec.command.decode(verdict.command);
-        if (E.isLeft(decoded)) throw unreadableEntryError(entry, decoded.left);
+        if (E.isLeft(decoded)) throw unreadableEntryError(entry, decoded.left, STRICTER_CODEC);
         const position = this.#commands.push(decoded.right) - 1;
         this.#indexes.push(entry.index);
         if (verdict.kept !== null) this.#kept.push({ kept: verdict.kept, position });
@@ -282,8 +282,10 @@ function isFaultOfStore(error: unknown): boolean {
 }
 
 /** An unreadable committed entry stops the node, because skipping it would make the replicas diverge. */
-function unreadableEntryError(entry: EntryId, why: string): Error {
-  return unappliableEntryError(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`);
+const STRICTER_CODEC = "If a release has changed the `commandCodec` or its schema, start the previous release";
+
+function unreadableEntryError(entry: EntryId, why: string, remedy?: string): Error {
+  return unappliableEntryError(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`, remedy);
 }
 
 function unappliableEntryError({ index }: EntryId, what: string, remedy?: string): Error {

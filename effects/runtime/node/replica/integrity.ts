@@ -81,7 +81,8 @@ export class Integrity {
 
   /** The most urgent problem at the last tick. */
   get status(): IntegrityStatus | undefined {
-    if (this.results?.haltsDeploy) return { ...this.#status ?? WRONG_RESULTS, haltsDeploy: true };
+    const haltsDeploy = this.results?.haltsDeploy || this.results?.isDisputed;
+    if (haltsDeploy) return { ...this.#status ?? WRONG_RESULTS, haltsDeploy: true };
     const message = this.#parts.marks?.error ?? null;
     return message === null ? this.#status : { problem: "replicasDiffer", message };
   }
@@ -104,6 +105,8 @@ export class Integrity {
         return Uint8Array.of(this.repair.donate(from, request.index));
       case "Results":
         return this.results?.respond(request) ?? NO_BYTES;
+      case "Statement":
+        return this.results?.statement() ?? NO_BYTES;
       case "Entries":
         return encode(this.#log.entriesFrom(request.first), writeEntries);
     }
@@ -125,10 +128,12 @@ export class Integrity {
     }
     // A node that waits for a repair serves nothing, so it must not start one that cannot finish.
     if (await ask(this.#parts, donor, { type: "Digests" }) === null) return `Node ${donor} does not answer.`;
+    const objection = await this.results?.whyNotDonor(donor) ?? null;
+    if (objection !== null) return objection;
     const reason = `The operator has requested the state of node ${donor}.`;
     logger.log("warn", reason);
     this.repair.replace(reason, [donor]);
-    this.results?.withdraw();
+    this.results?.requested(donor);
     this.#status = { problem: "stateCorrupt", message: reason };
     return null;
   }
@@ -155,9 +160,11 @@ export class Integrity {
     this.check.tick();
     this.#alertIfCheckFails();
     const { divergence } = this.check;
-    const difference = this.#differences.current();
-    if (difference !== null) this.#raise(difference);
     this.results?.tick();
+    const wrongResults = this.results?.alarm() ?? null;
+    // Other rows also give other digests, which would only repeat the alarm with other advice.
+    const difference = wrongResults === null ? this.#differences.current() : null;
+    if (difference !== null) this.#raise(difference);
     if (marks === null) {
       const obeysDigests = settings.strictReplay || abilities.machine.hasFixedRules;
       const isDisputed = (obeysDigests && this.check.isDisputed) || this.results?.isDisputed;
@@ -168,7 +175,6 @@ export class Integrity {
 
     this.#repairState(divergence);
     this.#repairLog();
-    const wrongResults = this.results?.alarm() ?? null;
     if (wrongResults !== null) this.#raise(wrongResults);
   }
 

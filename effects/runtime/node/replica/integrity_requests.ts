@@ -3,6 +3,7 @@
 // They ask for digests or marks, for lost log entries, or for a repair snapshot, which is sent with term 0.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { Standing, Statement } from "../../../../core/confirm/confirmer.ts";
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import type { GuardReport } from "../../../../core/marks/guard.ts";
 import type { Hashes } from "../../../../core/marks/peers.ts";
@@ -12,6 +13,7 @@ import { decode, type Reader } from "../../../wire/reader.ts";
 import { encode, type Writer } from "../../../wire/writer.ts";
 import type { PeerAdmission } from "../peers/admission.ts";
 import type { NodeContext } from "../state/engine.ts";
+import { readResult } from "../state/results.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 
 export type IntegrityRequest =
@@ -23,7 +25,9 @@ export type IntegrityRequest =
   /** Only for a peer that has announced `hasMarks`. The response is that peer's own report. */
   | { readonly type: "Marks"; readonly report: Bytes }
   /** Asks for the running hash after each of these entries, to name the one at which two nodes differ. */
-  | { readonly type: "Results"; readonly first: number; readonly last: number };
+  | { readonly type: "Results"; readonly first: number; readonly last: number }
+  /** Asks how far the peer's results are confirmed, before an operator's repair. */
+  | { readonly type: "Statement" };
 
 /** A response to `Results` has at most this many hashes. */
 export const MAX_ASKED_RESULTS = 16_384;
@@ -71,7 +75,7 @@ export async function ask(
 }
 
 /** Indexed by wire code. */
-const REQUEST_TYPES = ["Digests", "Snapshot", "Entries", "Marks", "Results"] as const;
+const REQUEST_TYPES = ["Digests", "Snapshot", "Entries", "Marks", "Results", "Statement"] as const;
 
 export function encodeRequest(request: IntegrityRequest): Bytes {
   return encode(request, (writer) => {
@@ -89,7 +93,7 @@ export function decodeRequest(payload: Bytes): IntegrityRequest | null {
   const type = payload[0] === 0 ? REQUEST_TYPES[payload[1]] : undefined;
   if (type === undefined) return null;
   const decoded = decode(payload.subarray(2), (reader): IntegrityRequest => {
-    if (type === "Digests") return { type };
+    if (type === "Digests" || type === "Statement") return { type };
     if (type === "Marks") return { type, report: reader.bytes() };
     if (type === "Results") return { type, first: reader.varint(), last: reader.varint() };
     return type === "Snapshot" ? { type, index: reader.varint() } : { type, first: readEntryId(reader) };
@@ -125,6 +129,30 @@ export function encodeResults(hashes: readonly (number | null)[]): Bytes {
 export function decodeResults(payload: Bytes): readonly (number | null)[] {
   const decoded = decode(payload, (reader) => Array.from({ length: reader.count() }, () => reader.varint() || null));
   return E.isRight(decoded) ? decoded.right : [];
+}
+
+/** Indexed by wire code. */
+const STANDINGS: readonly Standing[] = ["Replaying", "Voting", "Awaiting"];
+
+/** A statement as it is sent. A node that awaits a repair applies no entries, so it needs its donor's list of the members. */
+export interface SentStatement extends Statement {
+  readonly members: readonly NodeId[];
+}
+
+export function encodeStatement({ confirmed, members, standing, vote }: SentStatement): Bytes {
+  const fields = [STANDINGS.indexOf(standing), confirmed, vote.index, vote.hash, members.length, ...members];
+  return encode(fields, (writer) => fields.forEach((field) => writer.varint(field)));
+}
+
+/** Returns null if the response is malformed. */
+export function decodeStatement(payload: Bytes): SentStatement | null {
+  const decoded = decode(payload, (reader): SentStatement | null => {
+    const standing = STANDINGS.at(reader.varint());
+    const ballot = { confirmed: reader.varint(), vote: readResult(reader) };
+    const members = Array.from({ length: reader.count() }, () => reader.varint());
+    return standing === undefined ? null : { standing, ...ballot, members };
+  });
+  return E.isRight(decoded) ? decoded.right : null;
 }
 
 export function encodeMarksReport(report: GuardReport): Bytes {

@@ -5,15 +5,24 @@ import * as confirmers from "../../../../core/confirm/confirmer.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { StateCorruption } from "../../../machine/state_machine.ts";
-import { RESULTS_RUNBOOK } from "../../findings/difference_advice.ts";
+import { RESULTS_ADVICE, RESULTS_RUNBOOK } from "../../findings/difference_advice.ts";
 import type { AnyApplier } from "./apply.ts";
 import { Ballots, type SentBallot } from "./ballots.ts";
 import type { IntegrityAlarm } from "./difference_alarms.ts";
-import { ask, decodeResults, encodeResults, MAX_ASKED_RESULTS, type PeerParts } from "./integrity_requests.ts";
+import {
+  ask,
+  decodeResults,
+  decodeStatement,
+  encodeResults,
+  encodeStatement,
+  MAX_ASKED_RESULTS,
+  type PeerParts,
+  type SentStatement,
+} from "./integrity_requests.ts";
 import type { ReplicaCheck } from "./replica_check.ts";
 import type { HeldReplies } from "./reply_check.ts";
 import type { ResultGate } from "./result_gate.ts";
-import { encodeVote, storedVote } from "./stored_trail.ts";
+import { encodeBallot, storedBallot } from "./stored_trail.ts";
 
 export interface ResultCheckParts extends PeerParts {
   readonly applier: Pick<AnyApplier, "checkReplay" | "corruption" | "index" | "isRestoring" | "suspendIfCorrupt">;
@@ -43,8 +52,6 @@ export class ResultCheck {
   readonly #parts: ResultCheckParts;
   readonly #ballots: Ballots;
   #confirmer: confirmers.Confirmer;
-  /** The confirmed index in the stored trail. */
-  #storedIndex: number;
   /** The voters as of the last configuration change. */
   #voters: readonly NodeId[];
   /** The evidence of this process's last mistake. It is null until the entry is known. */
@@ -57,15 +64,13 @@ export class ResultCheck {
     this.#parts = parts;
     this.#ballots = new Ballots(parts);
     this.#voters = node.configuration.voters;
-    const stored = storedVote(storage.found);
-    const isReplayed = (index: number): boolean => applier.index < index && index <= stored.vote.index;
-    const isWithdrawn = !settings.strictReplay || (settings.skipEntries ?? []).some(isReplayed);
-    const vote = isWithdrawn ? confirmers.NO_RESULT : stored.vote;
+    const stored = storedBallot(storage.found);
+    const isWithdrawn = !settings.strictReplay;
+    const { proof, vote } = isWithdrawn ? confirmers.NO_BALLOT : stored;
     // A power failure can lose the trail. The log is compacted only up to a confirmed entry, unless it begins with a copy.
     const compacted = node.log.snapshot.index === local.metadata.copiedAt ? 0 : node.log.snapshot.index;
     const confirmed = Math.max(compacted, Math.min(stored.confirmed, isWithdrawn ? applier.index : Infinity));
-    this.#confirmer = confirmers.startConfirmer(node.id, { vote, confirmed }, applier.index);
-    this.#storedIndex = confirmed;
+    this.#confirmer = confirmers.startConfirmer(node.id, { vote, confirmed, proof }, applier.index);
     gate.confirmed(vote.index === 0 ? confirmed : 0);
     if (vote.index === 0) return;
     const indexes = [Math.max(vote.index, applier.index)];
@@ -134,9 +139,32 @@ export class ResultCheck {
     this.#step({ type: "Restored", result: system.results.latest, view: this.#view });
   }
 
-  /** Call when the operator has chosen a peer's state. */
-  withdraw(): void {
-    this.#step({ type: "Withdrawn" });
+  /** The response to a peer that is about to be repaired. A state can also be suspended because of its digest or its pages. */
+  statement(): Bytes {
+    const { applier, engine: { node: { configuration: { members } } } } = this.#parts;
+    const standing = applier.corruption === null ? this.#confirmer.standing : "Awaiting";
+    return encodeStatement({ ...this.#confirmer, standing, members });
+  }
+
+  /** Asks every member, and resolves with the reason why the operator must not choose `donor`, or with null. */
+  async whyNotDonor(donor: NodeId): Promise<string | null> {
+    const { identity: { id }, system } = this.#parts;
+    // Before the first result, a peer may still run a release that does not know the request.
+    if (system.results.index === 0 && this.#confirmer.vote.index === 0) return null;
+    const statementOf = async (member: NodeId): Promise<readonly [NodeId, SentStatement | null]> => {
+      const response = await ask(this.#parts, member, { type: "Statement" });
+      return [member, response && decodeStatement(response)];
+    };
+    const [, ofDonor] = await statementOf(donor);
+    const others = ofDonor?.members.filter((member) => member !== id) ?? [];
+    const statements = await Promise.all(others.map(statementOf));
+    const objection = confirmers.objectionTo(this.#confirmer, donor, new Map(statements));
+    return objection && `${describeObjection(objection, donor)} ${RESULTS_RUNBOOK}`;
+  }
+
+  /** Call when the operator has chosen the state of `donor`. */
+  requested(donor: NodeId): void {
+    this.#step({ type: "Requested", donor });
     this.#failCallers("The operator has replaced this node's state before the result was confirmed.");
   }
 
@@ -155,8 +183,7 @@ export class ResultCheck {
     const { applier, engine, system } = this.#parts;
     const isAtRest = applier.corruption === null && !applier.isRestoring;
     if (isAtRest) this.#step({ type: "Applied", result: system.results.latest, view: this.#view });
-    const { confirmed, standing, vote } = this.#confirmer;
-    if (standing === "Voting" && confirmed > this.#storedIndex) this.#store();
+    const { confirmed, vote } = this.#confirmer;
     this.#ballots.tick(this.#confirmer, confirmed < vote.index);
     this.#followContest(confirmers.contenders(this.#confirmer, engine.node.configuration.voters));
   }
@@ -164,23 +191,26 @@ export class ResultCheck {
   /** The alarm that applies now, or null. */
   alarm(): IntegrityAlarm | null {
     const { engine: { node: { configuration, id } } } = this.#parts;
-    const common = { problem: "replicasDiffer", node: id, fields: { check: "results" } } as const;
+    const fields = { check: "results" };
+    const common = {
+      problem: "replicasDiffer",
+      node: id,
+      code: "ResultsDiffer",
+      advice: RESULTS_ADVICE,
+      fields,
+    } as const;
     if (this.#contest !== null && this.isDisputed) {
       const peers = nodeList(confirmers.contenders(this.#confirmer, configuration.voters));
       const what =
         `at ${describe(this.#contest.entries)}, it has changed other rows than ${peers}, and no majority has ` +
-        `decided, so it refuses requests. ${CAUSE}. Start any voter that is down. If that is not enough, roll the ` +
-        `release back, and repair the wrong nodes from a right one. ${RESULTS_RUNBOOK}`;
+        `decided, so it refuses requests. ${CAUSE}`;
       return { ...common, what };
     }
     if (!this.haltsDeploy || this.#mistake === null) return null;
     const consequence = this.hasGivenUp
       ? "That has happened before, so it only keeps the log, and answers nothing"
       : "It gets the majority's rows, and fails /ready";
-    const what =
-      `${this.#mistake}. ${CAUSE}. ${consequence} until it is restarted. Halt the deploy, and restart this ` +
-      `node with the previous release. ${RESULTS_RUNBOOK}`;
-    return { ...common, what };
+    return { ...common, what: `${this.#mistake}. ${CAUSE}. ${consequence} until it is restarted` };
   }
 
   /** While a snapshot is being loaded, the hashes may belong to either state, so no ballot is compared. */
@@ -219,8 +249,7 @@ export class ResultCheck {
 
   #store(): void {
     const { engine, storage } = this.#parts;
-    this.#storedIndex = this.#confirmer.confirmed;
-    if (this.#confirmer.vote.index > 0) storage.writeTrail?.(encodeVote(this.#confirmer, engine.node.log));
+    if (this.#confirmer.vote.index > 0) storage.writeTrail?.(encodeBallot(this.#confirmer, engine.node.log));
   }
 
   async #outvoted(by: NodeId, proof: confirmers.Result): Promise<void> {
@@ -284,6 +313,24 @@ export class ResultCheck {
   #hashesOf({ first, last }: Entries): readonly (number | null)[] {
     const length = Math.min(Math.min(last, this.#parts.applier.index) - first + 1, MAX_ASKED_RESULTS);
     return Array.from({ length }, (_, position) => this.#hashAt(first + position));
+  }
+}
+
+function describeObjection(objection: confirmers.Objection, donor: NodeId): string {
+  const { member } = objection;
+  switch (objection.type) {
+    case "Silent":
+      return `Node ${member} does not answer, and may have served results that the repair would undo. Start it, or ` +
+        "remove it if it is gone for good.";
+    case "Unfit":
+      return `Node ${member} has no valid state itself. Choose another donor.`;
+    case "Undecided":
+      return `Node ${member} is still catching up, and may decide which rows are right. Try again when it is done.`;
+    case "Behind":
+      return `Node ${member} has confirmed results that node ${donor} may lack, and clients may have seen them. ` +
+        (objection.isFit
+          ? `Repair the other nodes from node ${member} instead.`
+          : `Restart node ${member} with the code that it had then, and repair the other nodes from it.`);
   }
 }
 

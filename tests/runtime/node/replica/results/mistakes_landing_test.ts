@@ -1,7 +1,8 @@
 // Nodes that change other rows than their peers, and the steps of "Results differ" in docs/guides/troubleshooting.md.
 import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { wait } from "../../../../../effects/base/clock/clock.ts";
 import * as raft from "../../../../../effects/mod.ts";
-import { right } from "../../../../support/either.ts";
+import { left, right } from "../../../../support/either.ts";
 import { EDITED, ledger, RIGHT, Shop } from "./ledger.ts";
 
 const SHORT_LOG = { compaction: { entries: 20, keep: 2 } };
@@ -22,7 +23,7 @@ Deno.test("an edited leader or follower answers nothing wrong, halts the deploy,
     assertEquals(shop.halting, [3]);
     assertMatch(
       shop.alarm(3),
-      new RegExp(`at entry ${first}, .*majority.*restart this node with the previous release`),
+      new RegExp(`at entry ${first}, .*majority.*the previous release`),
     );
     assertStringIncludes(shop.errors.map(({ message }) => message).join(), `node 3: at entry ${first},`);
     assertEquals(await shop.outcome(shop.read(3)), "ok");
@@ -104,6 +105,119 @@ Deno.test("a random value splits three voters, until they have one code and one 
   for (const id of [2, 3]) await shop.repair(id, 1);
   await shop.clock.advance(500);
   await shop.assertServes(1, 2, 3);
+});
+
+/** The message with which `repairFrom` is refused. */
+async function refusedRepair(shop: Shop, id: number, donor: number): Promise<string> {
+  return left(await shop.wait(shop.node(id).repairFrom!(donor))).message;
+}
+
+/** Only node 1 learns that order 4 is confirmed, and node 2 has other rows from there on. At order 5, all three differ. */
+async function splitAfterConfirming(): Promise<Shop> {
+  const shop = await Shop.open();
+  await shop.deploy(2, ledger((order) => order > 3 ? -order : order));
+  await shop.deploy(3, ledger((order) => order > 4 ? 2 * order : order));
+  await shop.lead(1);
+  await shop.clock.advance(1_000);
+  shop.network.setFilter((from, to, parcel) => to === 1 || from === 2 || !isBallot(parcel));
+  assertEquals([await shop.outcome(shop.order(1)), await shop.outcome(shop.order(1))], ["ok", "Timeout"]);
+  return shop;
+}
+
+Deno.test("repairFrom refuses a donor that lacks an acknowledged result, and names a safe one", async () => {
+  await using shop = await splitAfterConfirming();
+  for (const id of [1, 3]) {
+    assertMatch(await refusedRepair(shop, id, 2), /^Node 1 has confirmed results that node 2 may lack.*from node 1/);
+  }
+  await shop.close(1);
+  assertMatch(await refusedRepair(shop, 3, 2), /^Node 1 does not answer/);
+  for (const id of [1, 2, 3]) await shop.deploy(id, RIGHT);
+  shop.network.setFilter(() => true);
+  await shop.clock.advance(5_000);
+  await shop.repair(3, 1);
+  await shop.clock.advance(3_000);
+  await shop.assertServes(1, 2, 3);
+  assertEquals(shop.seen.get(4), 4);
+});
+
+Deno.test("a kill right after a reply does not make a node forget that it was confirmed", async () => {
+  await using shop = await Shop.open();
+  await shop.deploy(2, ledger((order) => order > 3 ? -order : order));
+  await shop.lead(1);
+  await shop.clock.advance(1_000);
+  shop.network.setFilter((_from, to, parcel) => to === 1 || !isBallot(parcel));
+  await shop.wait(shop.order(1).then(() => shop.killProcess(1, 3)));
+  await shop.deploy(1, EDITED);
+  await shop.clock.advance(1_000);
+  shop.network.setFilter(() => true);
+  await shop.clock.advance(3_000);
+  assertMatch(shop.alarm(2), /other rows than a majority/);
+});
+
+Deno.test("repairFrom refuses a donor that awaits a repair itself", async () => {
+  await using shop = await Shop.open();
+  await shop.deploy(3, ledger((order) => order > 3 ? -order : order));
+  for (let mistake = 0; mistake < 2; mistake++) {
+    await shop.assertServes(1);
+    await shop.clock.advance(3_000);
+  }
+  assertStringIncludes(shop.alarm(3), "only keeps the log");
+  assertMatch(await refusedRepair(shop, 1, 3), /^Node 3 has no valid state/);
+  await shop.assertServes(1, 2);
+});
+
+Deno.test("a healthy node is repaired under load while a voter is down", async () => {
+  await using shop = await Shop.open();
+  await shop.close(3);
+  await shop.lead(1);
+  const orders = Array.from({ length: 20 }, (_, i) => wait(i * 200, shop.clock).then(() => shop.order(1, 30_000)));
+  await shop.repair(2, 1);
+  await shop.wait(Promise.all(orders));
+  await shop.assertServes(1, 2);
+  assertEquals(shop.halting, []);
+});
+
+Deno.test("two voters that differ are repaired after the third, which is gone for good, is removed", async () => {
+  await using shop = await Shop.open();
+  await shop.close(2);
+  await shop.deploy(3, ledger((order) => order > 3 ? -order : order));
+  await shop.lead(1);
+  assertEquals(await shop.outcome(shop.order(1)), "Timeout");
+  assertEquals(shop.halting, [1, 3]);
+  await shop.deploy(3, RIGHT);
+  await shop.clock.advance(3_000);
+  assertMatch(await refusedRepair(shop, 3, 1), /^Node 2 does not answer.*remove it/);
+  right(await shop.wait(shop.node(1).changeMembers({ remove: [2], force: true })));
+  await shop.clock.advance(500);
+  await shop.repair(3, 1);
+  await shop.clock.advance(500);
+  await shop.assertServes(1, 3);
+});
+
+Deno.test("skipEntries does not undo an acknowledged order", async () => {
+  await using shop = await Shop.open();
+  await shop.assertServes(1);
+  const skipEntries = [shop.node(1).status().commit];
+  await shop.killProcess(1, 2, 3);
+  for (const id of [1, 2, 3]) await shop.deploy(id, RIGHT, { skipEntries });
+  await shop.clock.advance(3_000);
+  assertNotEquals(await shop.outcome(shop.read(1)), "ok");
+  for (const id of [1, 2, 3]) await shop.deploy(id, RIGHT);
+  await shop.assertServes(1, 2, 3);
+});
+
+Deno.test("after a deploy has edited every node, one more restart of each with that code ends the alarms", async () => {
+  await using shop = await Shop.open();
+  const edited = ledger((order) => order > 3 ? -order : order);
+  for (const id of [3, 2, 1]) {
+    await shop.deploy(id, edited);
+    await shop.clock.advance(1_000);
+    await shop.wait(shop.order(id));
+    await shop.clock.advance(3_000);
+  }
+  assertGreater(shop.halting.length, 0);
+  for (const id of shop.halting) await shop.deploy(id, edited).then(() => shop.assertServes(id));
+  assertEquals([shop.halting, shop.alarmed], [[], []]);
 });
 
 Deno.test("the voter that was down decides between two that differ", async () => {
