@@ -27,6 +27,7 @@ const TEXT_BLOCKS: Readonly<Record<string, string>> = {
   '{"nodes":': "input",
   '{"from":': "input",
   "raftfold: voters": "input",
+  "* * * * * ": "input",
   "┌─": "a diagram",
 };
 

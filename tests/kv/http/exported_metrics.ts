@@ -13,7 +13,8 @@ export async function exportedMetrics(): Promise<readonly string[][]> {
   await withServer(
     { metrics: () => [...new NodeHistograms().metrics(), expiryGauge("client", 0)] },
     async ({ ask, node }) => {
-      node.about = { counters, job, certificateExpiresAt: 0, machine: { version: 1, oldestNeeded: 0, waitsFor: [] } };
+      const machine = { version: 1, oldestNeeded: 0, waitsFor: [] };
+      node.about = { archive: { index: 0, lagMs: 0 }, counters, job, certificateExpiresAt: 0, machine };
       await (await ask("GET", "/leader")).body?.cancel();
       text = await (await ask("GET", "/metrics")).text();
     },
