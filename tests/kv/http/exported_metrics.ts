@@ -14,7 +14,7 @@ export async function exportedMetrics(): Promise<readonly string[][]> {
     { metrics: () => [...new NodeHistograms().metrics(), expiryGauge("client", 0)] },
     async ({ ask, node }) => {
       const machine = { version: 1, oldestNeeded: 0, waitsFor: [] };
-      node.about = { archive: { index: 0, lagMs: 0 }, counters, job, certificateExpiresAt: 0, machine };
+      node.about = { archive: { directory: "", index: 0, lagMs: 0 }, counters, job, certificateExpiresAt: 0, machine };
       await (await ask("GET", "/leader")).body?.cancel();
       text = await (await ask("GET", "/metrics")).text();
     },
