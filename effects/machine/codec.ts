@@ -65,9 +65,18 @@ export function withCommandVariant<A>(encode: Codec<A>["encode"], strict: Codec<
   return Object.assign(encode, { [ENCODE_COMMAND]: strict });
 }
 
+/** Encodes a new command, with the stricter variant if there is one. */
+export function encodeNewCommand<A>(codec: Codec<A>, command: A): ReturnType<Codec<A>["encode"]> {
+  return strictEncoderOf(codec)?.(command) ?? codec.encode(command);
+}
+
+function strictEncoderOf<A>(codec: Codec<A>): Codec<A>["encode"] | undefined {
+  return Reflect.get(codec.encode, ENCODE_COMMAND);
+}
+
 /** The variant of `codec` for new commands. */
 export function forCommands<A>(codec: Codec<A>): Codec<A> {
-  const encode: Codec<A>["encode"] | undefined = Reflect.get(codec.encode, ENCODE_COMMAND);
+  const encode = strictEncoderOf(codec);
   return encode === undefined ? codec : { ...codec, encode };
 }
 

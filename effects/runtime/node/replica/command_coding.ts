@@ -5,7 +5,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, EMPTY_PROPOSAL, type Proposal } from "../../../../core/entry.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { forCommands, hasSchema, typeOfCodec } from "../../../machine/codec.ts";
+import { encodeNewCommand, hasSchema, typeOfCodec } from "../../../machine/codec.ts";
 import type { MachineVersions } from "../../../machine/managed.ts";
 import { ReadBacks } from "../../../machine/read_backs.ts";
 import type { Codec } from "../../../machine/state_machine.ts";
@@ -14,7 +14,6 @@ import { decodeEnvelope } from "../../session/envelope.ts";
 export class CommandCoding<Command> {
   /** The codec of the newest version, which the node's callers use. */
   readonly #codec: Codec<Command>;
-  readonly #forNewCommands: Codec<Command>;
   readonly #versions: MachineVersions | null;
   /** With any other codec, the bytes or the copy may share memory with the caller's command. */
   readonly #isOwnCodec: boolean;
@@ -23,7 +22,6 @@ export class CommandCoding<Command> {
 
   constructor(codec: Codec<Command>, versions: MachineVersions | null) {
     this.#codec = codec;
-    this.#forNewCommands = forCommands(codec);
     this.#versions = versions;
     this.#isOwnCodec = typeOfCodec(codec as Codec<unknown>) !== null || hasSchema(codec as Codec<unknown>);
   }
@@ -31,7 +29,7 @@ export class CommandCoding<Command> {
   /** Encodes `command` and checks that it decodes. Returns the codec's error otherwise. */
   encode(command: Command): Either<string, Bytes> {
     try {
-      const bytes = this.#forNewCommands.encode(command);
+      const bytes = encodeNewCommand(this.#codec, command);
       if (!isInstance(bytes, Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
       if (this.#codec.readsWhatItWrites) return E.right(bytes);
       const readBack = this.#codec.decode(bytes);
