@@ -9,6 +9,7 @@ import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../effects/m
 import * as raft from "../../effects/mod.ts";
 import { Cluster, IDS } from "../machine/sqlite/cluster.ts";
 import { ACCOUNTS, commandCodec, scripted, type Statement } from "../machine/sqlite/scripted.ts";
+import { hasAllPermissions } from "../support/all_permissions.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
 import { releaseTest } from "../support/tiers.ts";
@@ -16,6 +17,7 @@ import { waitFor } from "../support/wait.ts";
 import { ArchivingCluster, replay } from "./cluster.ts";
 
 const logger = raft.silentLogger;
+const importTest = hasAllPermissions ? Deno.test : Deno.test.ignore;
 
 const NOTES = `
   create table authors (id integer primary key autoincrement, name text unique);
@@ -203,7 +205,7 @@ releaseTest(
   },
 );
 
-Deno.test("an import includes what a killed program has left in its WAL", async () => {
+importTest("an import includes what a killed program has left in its WAL", async () => {
   const source = plainFile(`pragma journal_mode = wal; ${ACCOUNTS}`);
   const writer = new DatabaseSync(source);
   writer.exec("insert into accounts values (1, 5)");
@@ -217,7 +219,7 @@ Deno.test("an import includes what a killed program has left in its WAL", async 
   assertEquals([rowsIn(`${output}/back.db`, "select * from accounts"), contentsOf(killed)], [[1, 5], before]);
 });
 
-Deno.test("an import says how the schema differs, and refuses what no node could serve", async () => {
+importTest("an import says how the schema differs, and refuses what no node could serve", async () => {
   const output = tempDirectory();
   const refusal = async (source: string, schema = NOTES): Promise<string> =>
     (await assertRejects(() => importDatabase(scripted(schema), source, `${output}/seed.backup`), raft.BadInput))
@@ -243,7 +245,7 @@ Deno.test("an import says how the schema differs, and refuses what no node could
   assertEquals(fs.readdirSync(output), []);
 });
 
-Deno.test("an export refuses a damaged backup, and one of a machine in memory", async () => {
+importTest("an export refuses a damaged backup, and one of a machine in memory", async () => {
   const output = tempDirectory();
   const [backup, file] = [`${output}/some.backup`, `${output}/plain.db`];
   {

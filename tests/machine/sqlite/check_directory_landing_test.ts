@@ -1,12 +1,9 @@
 // `checkMachine` on the directory of a running node.
 import { assertMatch, assertThrows } from "@std/assert";
-import * as O from "fp-ts/lib/Option.js";
 import { checkMachine } from "../../../effects/logs/public.ts";
+import { hasAllPermissions } from "../../support/all_permissions.ts";
 import { Cluster } from "./cluster.ts";
 import { ACCOUNTS, scripted } from "./scripted.ts";
-
-// Deno allows both `/proc` and SQLite's `VACUUM INTO` only with all permissions.
-const hasAllPermissions = O.isSome(O.tryCatch(() => Deno.readLinkSync("/proc/self/cwd")));
 
 async function withAccounts(): Promise<Cluster> {
   const cluster = await Cluster.running();

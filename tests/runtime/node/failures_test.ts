@@ -28,7 +28,8 @@ Deno.test("an undecodable committed entry stops the node", async () => {
   const reason = await cluster.waitFor(node.stopped);
   const { term } = node.status();
   const message = `Cannot read the committed entry 3 (term ${term}): 13 is no number. ` +
-    "If that stops every node, start all of them with `skipEntries: [3]`, or run `recover --skip-entry 3` on each.";
+    "If a release has changed the `commandCodec` or its schema, start the previous release. If no fix is possible, " +
+    "start all of them with `skipEntries: [3]`, or run `recover --skip-entry 3` on each.";
   assertEquals(reason, { type: "StateMachineFailed", message });
 });
 
