@@ -30,6 +30,8 @@ export interface Client {
   tracking: boolean;
   /** Whether reads may be stale (`READONLY`). */
   readOnly: boolean;
+  /** Whether it has sent `READONLY`, as a Redis Cluster client does on its connection to each replica. */
+  expectsReplica: boolean;
   /** Whether it has sent `CLUSTER SLOTS`, `SHARDS` or `INFO`, as only a Redis Cluster client does. */
   isClusterClient: boolean;
   /** The open `MULTI` transaction. */
@@ -71,6 +73,7 @@ export function newClient(
     protocol: 2,
     tracking: false,
     readOnly,
+    expectsReplica: false,
     isClusterClient: false,
     transaction: O.none,
     watched: [],

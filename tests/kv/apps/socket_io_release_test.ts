@@ -1,6 +1,7 @@
 /** Socket.IO's servers on RaftKV, while its leader is killed and started again. */
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { releaseTest } from "../../support/tiers.ts";
+import { waitFor } from "../../support/wait.ts";
 import { duringOutages, withRaftKv } from "./outages.ts";
 
 releaseTest("Socket.IO servers reach each other after a failover", () =>
@@ -14,6 +15,7 @@ releaseTest("Socket.IO servers reach each other after a failover", () =>
     addEventListener("unhandledrejection", ignoreFailedPublish);
     scope.defer(() => removeEventListener("unhandledrejection", ignoreFailedPublish));
     const servers = await Promise.all([1, 2, 3].map(() => start(store.ports, scope)));
+    await waitFor("a count of three servers", async () => await servers[0].count() === 3);
     const steps = servers.map((server, from) => {
       let said = 0;
       return async () => {
@@ -44,5 +46,9 @@ async function start(ports: readonly number[], scope: AsyncDisposableStack) {
   scope.defer(async () => void await server.of("/").adapter.close()); // it has no HTTP server to close
   const heard = new Set<string>();
   server.on("news", (message: string) => void heard.add(message));
-  return { heard, emit: (message: string) => void server.serverSideEmit("news", message) };
+  return {
+    heard,
+    count: () => server.of("/").adapter.serverCount(),
+    emit: (message: string) => void server.serverSideEmit("news", message),
+  };
 }

@@ -37,6 +37,10 @@ landingTest("PUBSUB counts all nodes, leaves out a silent minority with a warnin
   assertEquals(await run(1, "PUBSUB NUMSUB all own2 all none\n"), "*8 $3 all :3 $4 own2 :1 $3 all :3 $4 none :0");
   assertEquals(await run(1, "PUBSUB CHANNELS *2\nPUBSUB NUMPAT\n"), "*1 $4 own2 :1");
   assertEquals(await run(2, "MULTI\nPUBSUB NUMSUB all\nEXEC\n"), "+OK +QUEUED *1 *2 $3 all :3");
+  const leader = nodes.findIndex((node) => node.status().role === "leader") + 1;
+  for (const id of [1, 2, 3]) {
+    assertEquals(await run(id, "READONLY\nPUBSUB NUMSUB all\n"), `+OK *2 $3 all :${id === leader ? 3 : 0}`);
+  }
   assertEquals(warnings, []);
 
   network.partition([[1, 2], [3]]);

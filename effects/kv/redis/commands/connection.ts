@@ -81,6 +81,7 @@ export const READONLY: CommandSpec = connectionCommand("readonly", 1, "Allows st
   flags: ["loading", "stale", "fast"],
   interpret(_, { client }) {
     client.readOnly = true;
+    client.expectsReplica = true;
     return respond(OK);
   },
 });
@@ -90,6 +91,7 @@ export const READWRITE: CommandSpec = connectionCommand("readwrite", 1, "Makes r
   flags: ["loading", "stale", "fast"],
   interpret(_, { client }) {
     client.readOnly = false;
+    client.expectsReplica = false;
     return respond(OK);
   },
 });
@@ -101,6 +103,7 @@ export const RESET: CommandSpec = connectionCommand("reset", 1, "Resets the conn
     client.rights = rightsOf(server.passwords, () => false);
     client.password = undefined;
     client.readOnly = server.readOnlyDefault;
+    client.expectsReplica = false;
     client.databaseRefusedAt = O.none;
     client.transaction = O.none;
     client.watched = [];
