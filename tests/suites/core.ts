@@ -2,6 +2,7 @@
 import "../support/guard.ts";
 import "../core/archive/plan_test.ts";
 import "../core/blocking_test.ts";
+import "../core/bytes_test.ts";
 import "../core/campaign_test.ts";
 import "../core/candidate_test.ts";
 import "../core/conf_change_test.ts";
