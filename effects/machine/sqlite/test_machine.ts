@@ -55,7 +55,11 @@ function upgraded<Command, Reply, Queries, Input = never>(
   const { store } = state;
   const chain = chainOf(definition);
   store.migrateNow({ steps: chain.steps(store.version, definition.version), time: state.time, isTrial: false });
-  const write = <A>(work: (sql: Sql) => A): A => store.connection.within("write", state.time, work);
+  const write = <A>(work: (sql: Sql) => A): A => {
+    // A node's triggers change the order in which a statement visits its rows, and so whether it violates a constraint.
+    store.connection.hashRows();
+    return store.connection.within("write", state.time, work);
+  };
   const answer = (query: object): unknown => chain.answer(store.connection, store.version, query, state.time);
   return {
     get time() {

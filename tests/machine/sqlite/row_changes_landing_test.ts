@@ -1,8 +1,9 @@
 // The hash of the rows that a command changes.
-import { assertEquals, assertNotEquals } from "@std/assert";
+import { assertEquals, assertNotEquals, assertThrows } from "@std/assert";
 import { execute, openWriter } from "../../../effects/machine/sqlite/database/open.ts";
-import type { Sql } from "../../../effects/machine/sqlite/mod.ts";
+import { type Sql, SqlError, testSqliteMachine } from "../../../effects/machine/sqlite/mod.ts";
 import { Results } from "../../../effects/runtime/node/state/results.ts";
+import { scripted } from "./scripted.ts";
 
 const WIDE = Array.from({ length: 1_200 }, (_, i) => `c${i}`);
 
@@ -101,4 +102,13 @@ Deno.test("the hashes of cluster version 11 never change", () => {
     5837420659332973,
     3952598318730143,
   ]);
+});
+
+Deno.test("testSqliteMachine updates rows in the order of a node, which its triggers decide", () => {
+  const schema = `
+    create table items (id text primary key, position unique);
+    insert into items values ('c', 4), ('b', 3), ('a', 2)`;
+  // In the order of the primary key's index, each row would find its position free.
+  const shift = "update items set position = position - 1 where id in ('a', 'b', 'c')";
+  assertThrows(() => testSqliteMachine(scripted(schema)).apply([[shift]]), SqlError, "UNIQUE");
 });
