@@ -79,8 +79,8 @@ export interface Origin {
  * @internal
  */
 export interface HashedRows {
-  /** The hash of the changes of the command at this position of the last batch. It is a safe integer. */
-  hashOf(position: number): number;
+  /** Call once after each batch, with the indexes of its commands. Returns a safe integer for the changes of each. */
+  takeHashes(indexes: readonly number[]): readonly number[];
   /** Keeps the uncommitted commands from being stored. The machine then throws `error` until a snapshot is restored. */
   abandon(error: Error): void;
 }

@@ -132,7 +132,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>, whole
     },
     copy: copyData,
     rows: {
-      hashOf: (position) => replica.rowHashes[position],
+      takeHashes: (indexes) => replica.takeRowHashes(indexes),
       abandon: (error) => void (store.connection.failure ??= error),
     },
     stuckAt: store.note?.stuckAt,

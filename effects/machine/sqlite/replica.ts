@@ -29,8 +29,6 @@ const ABANDONED = new FailedCommand(
 export class SqlReplica implements MachineVersions {
   readonly all: readonly number[];
   readonly store: Store;
-  /** For each command of the last batch, the hash of the rows that it has changed. */
-  rowHashes: number[] = [];
   triedSql: SqlSwitch = {};
   readonly #chain: Chain;
   #node: ManagingNode | null = null;
@@ -40,6 +38,8 @@ export class SqlReplica implements MachineVersions {
   #rehearsed: { readonly from: number; readonly to: number; readonly edition: Edition } | null = null;
   /** Counts changes of the state, so that a trial can tell whether one has happened meanwhile. */
   #changes = 0;
+  /** The commands since the last `takeRowHashes`, each with the hash of the rows that it has changed. */
+  #hashed: (readonly [index: number, hash: number])[] = [];
 
   constructor(chain: Chain, openStore: () => Store) {
     this.#chain = chain;
@@ -134,6 +134,18 @@ export class SqlReplica implements MachineVersions {
     return this.store.write(this.#steps(batch));
   }
 
+  /**
+   * A program's wrapper of `apply` may have split the node's batch, or have answered some commands itself. Nodes batch
+   * differently, so only the indexes then match the hashes to the commands. A wrapper that passes all of them needs no indexes.
+   */
+  takeRowHashes(indexes: readonly number[]): readonly number[] {
+    const hashed = this.#hashed;
+    this.#hashed = [];
+    if (hashed.length === indexes.length) return hashed.map(([, hash]) => hash);
+    const byIndex = new Map(hashed);
+    return indexes.map((index) => byIndex.get(index) ?? 0);
+  }
+
   query(query: unknown, time: number): unknown {
     if (this.inForce > 0) return this.#chain.answer(this.store.connection, this.inForce, query, time);
     const { connection, version } = this.#newDatabase(this.#chain.newest.version, time);
@@ -173,6 +185,7 @@ export class SqlReplica implements MachineVersions {
   async restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
     this.#changed();
     await this.store.restore(chunks, at);
+    this.#hashed = []; // of a batch that has failed
     this.#opened();
   }
 
@@ -198,8 +211,8 @@ export class SqlReplica implements MachineVersions {
   ): Generator<void, readonly unknown[]> {
     const { connection } = this.store;
     const replies: unknown[] = [];
-    this.rowHashes = [];
-    if (commands.length > 0 && this.#node?.hashesRows()) connection.hashRows();
+    const isHashed = commands.length > 0 && this.#node?.hashesRows();
+    if (isHashed) connection.hashRows();
     const indexAt = (position: number): number => indexes?.[position] ?? index;
     const note = commands.length > 0 ? this.store.note : undefined;
     note?.beginBatch(indexAt(0), index);
@@ -207,7 +220,7 @@ export class SqlReplica implements MachineVersions {
       if (i > 0) yield;
       this.#changed();
       replies.push(this.#run(commands[i], { index: indexAt(i), time }));
-      this.rowHashes.push(connection.changed.save());
+      if (isHashed) this.#hashed.push([indexAt(i), connection.changed.save()]);
     }
     note?.endBatch();
     this.store.applied({ index, time }, () => records(replies));

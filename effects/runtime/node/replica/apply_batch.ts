@@ -239,10 +239,10 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   #record(replies: readonly Reply[]): void {
     if (this.#replies !== null) return;
     this.#replies = replies;
-    const rows = this.#rows;
+    const hashes = this.#rows?.takeHashes(this.#indexes);
     const { results, runaways } = this.#system;
-    if (rows !== undefined) {
-      this.#indexes.forEach((index, at) => results.add(index, runaways.has(index) ? ABANDONED_HASH : rows.hashOf(at)));
+    if (hashes !== undefined) {
+      this.#indexes.forEach((index, at) => results.add(index, runaways.has(index) ? ABANDONED_HASH : hashes[at]));
     }
     for (const { kept, position } of this.#kept) kept.reply = this.#encoded(replies[position]);
   }

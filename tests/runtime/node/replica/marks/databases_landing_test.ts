@@ -38,7 +38,7 @@ class Bank extends Service {
       attach() {},
       tick() {},
       copy: (value) => value,
-      rows: { hashOf: (position) => effects[position], abandon() {} },
+      rows: { takeHashes: () => effects, abandon() {} },
       marking: null,
       versions: null,
     };
