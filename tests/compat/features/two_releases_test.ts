@@ -12,8 +12,9 @@ import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { Counter } from "../../runtime/node/counter.ts";
 import { Pods } from "../../runtime/node/forming/pods.ts";
+import { FOLDER } from "../../runtime/storage/opening.ts";
 import { PREVIOUS_RELEASE, RELEASES } from "../releases.ts";
-import { counter, startCounters, startRaftKv, versionAfterLostDisk } from "./members.ts";
+import { counter, service, startCounters, startRaftKv, versionAfterLostDisk } from "./members.ts";
 import { IDS, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
 import { CURRENT, loadRelease, type Release } from "./release.ts";
 import { tempDirectory } from "../../support/directory.ts";
@@ -29,6 +30,7 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
       await t.step("over TCP", () => shareOverTcp(old));
       await t.step("membership changes", () => changeMembers(old));
       if (!supports(version, "erasure")) await t.step("no erasure", () => refuseErasure(old));
+      await t.step("an upgraded member goes back", () => undoUpgrade(old));
       await t.step("a store gains a job", () => gainJob(old));
       await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
       await t.step("a deploy of ephemeral members", () => deployFrom(old));
@@ -83,6 +85,22 @@ async function changeMembers(old: Release): Promise<void> {
     assertLess(cluster.clock.now() - startedAt, 2_000);
     right(await cluster.run(nodes[0].propose(1)));
   }
+}
+
+/** While one member is old, the old release continues with the log and the snapshot that the current code has written. */
+async function undoUpgrade(old: Release): Promise<void> {
+  await using cluster = new MixedCluster(old, 1);
+  const [upgraded] = await cluster.start(service);
+  right(await cluster.run(upgraded.node.propose(1)));
+  await cluster.run(upgraded.node.compact());
+  right(await cluster.run(upgraded.node.propose(2)));
+  const startOld: typeof service = (_, options) => {
+    const storage = old.raft.fileStorage(FOLDER, { disk: cluster.disks.get(1), clock: cluster.clock });
+    return service(old, { ...options, storage });
+  };
+  const { node } = await cluster.restart(1, startOld, () => {});
+  assertEquals(right(await cluster.run(node.propose(4))), 7);
+  await cluster.assertHealthy();
 }
 
 const sum = (total: number, by: number): number => total + by;
