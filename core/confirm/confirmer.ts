@@ -289,7 +289,8 @@ export function objectionTo(
 
 /** The vote can stay if the donor has confirmed that far, or will do so because it agrees. */
 function mustWithdraw(confirmer: Confirmer, donor: NodeId): boolean {
-  if (confirmer.isRequested) return true;
+  // An earlier request has withdrawn the vote, which some member may have counted.
+  if (confirmer.isRequested && confirmer.vote.index === 0) return true;
   const agrees = confirmer.standing === "Voting" && confirmer.peers.get(donor)?.differsAt === 0;
   return !agrees && !mayCopyFrom(confirmer, donor);
 }

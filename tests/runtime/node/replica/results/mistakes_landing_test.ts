@@ -109,7 +109,7 @@ Deno.test("a random value splits three voters, until they have one code and one 
 
 /** The message with which `repairFrom` is refused. */
 async function refusedRepair(shop: Shop, id: number, donor: number): Promise<string> {
-  return left(await shop.wait(shop.node(id).repairFrom!(donor))).message;
+  return left(await shop.wait(shop.node(id).repairFrom!(donor))).message ?? "";
 }
 
 /** Only node 1 learns that order 4 is confirmed, and node 2 has other rows from there on. At order 5, all three differ. */
@@ -331,4 +331,21 @@ Deno.test("an idle cluster sends no ballots", async () => {
   assertEquals(count, 0);
   await shop.wait(shop.order(1));
   assertGreater(count, 0);
+});
+
+Deno.test("a healthy node whose donor has died can be repaired from the third voter", async () => {
+  await using shop = await Shop.open();
+  await shop.clock.advance(1_000);
+  right(await shop.wait(shop.node(2).repairFrom!(3)));
+  await shop.killProcess(3);
+  assertEquals(await shop.outcome(shop.order(1)), "Timeout");
+  await shop.repair(2, 1);
+  await shop.assertServes(1, 2);
+});
+
+Deno.test("a node that has withdrawn its vote needs every member's answer for another donor too", async () => {
+  await using shop = await splitAfterConfirming();
+  right(await shop.wait(shop.node(3).repairFrom!(1)));
+  await shop.killProcess(1);
+  assertMatch(await refusedRepair(shop, 3, 2), /^Node 1 does not answer/);
 });
