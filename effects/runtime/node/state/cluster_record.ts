@@ -12,6 +12,7 @@ import type { SqlSwitch } from "../../../machine/managed.ts";
 import type { TableLimits } from "../../session/limits.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { BASE_VERSION, supports } from "./cluster_versions.ts";
+import { baseInEpoch, MAX_COUNTED_TERM } from "./fences.ts";
 
 /** The record as of one log index. */
 export interface ClusterRecord {
@@ -125,8 +126,7 @@ function optionalFieldsAfter(
   const removedUpTo = Math.max(record.removedUpTo ?? 0, ...removedEphemeral);
   const machineVersion = Math.max(record.machineVersion ?? 0, update.machineSwitch?.to ?? 0);
   const { hasExactInitial = record.hasExactInitial, sessionLimits = record.sessionLimits } = update;
-  const mayRise = supports(record.version, "risingFenceBase") && (update.fenceBase ?? 0) > (record.fenceBase ?? 0);
-  const fenceBase = mayRise ? update.fenceBase : record.fenceBase ?? update.fenceBase;
+  const fenceBase = fenceBaseAfter(record, update);
   return {
     ...machineVersion > 0 && { machineVersion },
     ...ephemeral.size > 0 && { ephemeral },
@@ -135,6 +135,13 @@ function optionalFieldsAfter(
     ...fenceBase !== undefined && { fenceBase },
     ...sessionLimits !== undefined && { sessionLimits },
   };
+}
+
+function fenceBaseAfter({ fenceBase, lineage, version }: ClusterRecord, update: RecordUpdate): number | undefined {
+  if (fenceBase === undefined || !supports(version, "risingFenceBase")) return fenceBase ?? update.fenceBase;
+  const { epoch } = lineageAfter(lineage, update.lineage);
+  const isFirstDate = lineage.epoch <= MAX_COUNTED_TERM && epoch > MAX_COUNTED_TERM;
+  return Math.max(isFirstDate ? baseInEpoch(fenceBase, epoch) : fenceBase, update.fenceBase ?? 0);
 }
 
 /** A date before this means that the clock is not set. */

@@ -29,8 +29,15 @@ Deno.test("the fence of whileLeader grows from its first call on, also in a recr
   assertGreater(await clock.waitFor(firstFence(raft.memoryDisk())), restarted);
 });
 
-for (const hasBase of [true, false]) {
-  Deno.test(`a restored cluster counts its fences from twice the date, if the backup has ${hasBase ? "a" : "no"} base`, async () => {
+// A cluster that is founded without a date has no base, like one that 0.17.0 has restored.
+const FOUNDING_DATES = {
+  "a base": (date: number) => date,
+  "no base": () => 0,
+  "the base of a fast clock": (date: number) => date + 3_600_000,
+};
+
+for (const [name, dateAt] of Object.entries(FOUNDING_DATES)) {
+  Deno.test(`a restored cluster counts its fences from twice the date, if the backup has ${name}`, async () => {
     const clock = new raft.SimulatedClock();
     const start = (storage: raft.Storage, own: raft.Clock) =>
       raft.startNode({
@@ -42,15 +49,15 @@ for (const hasBase of [true, false]) {
         transport: raft.memoryNetwork(clock, raft.seededRandom(1)).transport("n1"),
         stateMachine: raft.stateMachineOf({ initial: 0, apply: (state) => [state, null] }),
       });
-    // A cluster that is founded without a date has no base, like one that 0.17.0 has restored.
-    const undated: raft.Clock = {
+    const founding: raft.Clock = {
       now: () => clock.now(),
       after: (ms, call) => clock.after(ms, call),
       soon: (call) => clock.soon(call),
-      date: () => 0,
+      date: () => dateAt(clock.date()),
     };
-    const first = await clock.waitFor(start(raft.memoryStorage(), hasBase ? clock : undated));
+    const first = await clock.waitFor(start(raft.memoryStorage(), founding));
     right(await clock.waitFor(first.propose(1)));
+    const before = right(await clock.waitFor(first.whileLeader((_, fence) => Promise.resolve(fence))));
     const file = right(await clock.waitFor(first.backup()));
     const [bytes, disk] = [new Uint8Array(file.size), raft.memoryDisk()];
     file.read(bytes, 0);
@@ -64,7 +71,8 @@ for (const hasBase of [true, false]) {
     const options = { id: 1, members: new Map([[1, "n1"]]), random: raft.seededRandom(2) };
     right(await clock.waitFor(raft.restoreBackup(right(raft.openBackup(disk, "backup", clock)), storage, options)()));
     const second = await clock.waitFor(start(storage, clock));
-    assertGreater(right(await clock.waitFor(second.whileLeader((_, fence) => Promise.resolve(fence)))), 2 * restoredAt);
+    const after = right(await clock.waitFor(second.whileLeader((_, fence) => Promise.resolve(fence))));
+    assertGreater(after, Math.max(before, 2 * restoredAt));
     await clock.waitFor(second.close());
   });
 }
