@@ -35,11 +35,15 @@ async function shows(page: Page, cluster: Cluster, id: number, ...sentences: rea
 
 /** Makes each trial of a migration last until `end` is called. */
 function slowTrials(): Disposable & { end(): void } {
-  const { rehearse } = SqlReplica.prototype;
+  const { rehearse, trySwitch } = SqlReplica.prototype;
   let gate = Promise.withResolvers<void>();
   SqlReplica.prototype.rehearse = async function (...parameters) {
     await gate.promise;
     await rehearse.apply(this, parameters);
+  };
+  SqlReplica.prototype.trySwitch = async function (...parameters) {
+    await gate.promise;
+    await trySwitch.apply(this, parameters);
   };
   return {
     end() {
@@ -47,7 +51,7 @@ function slowTrials(): Disposable & { end(): void } {
       gate = Promise.withResolvers();
     },
     [Symbol.dispose]() {
-      SqlReplica.prototype.rehearse = rehearse;
+      Object.assign(SqlReplica.prototype, { rehearse, trySwitch });
       gate.resolve();
     },
   };
