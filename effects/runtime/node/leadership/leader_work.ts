@@ -232,8 +232,9 @@ export class LeaderWork {
   #startIfLeased(task: Task, node: Node, remainingMs: number): void {
     if (this.#isClosing) return;
     const { cluster } = this.#parts.system;
-    // The first record has the base of the fences.
-    const hasRecord = cluster.version > BASE_VERSION && !lacksFenceBase(cluster, node.term);
+    // The first record has the base of the fences. After a restore, the update that gives the cluster its id may raise that.
+    const isRestoring = cluster.lineage.id === null && cluster.lineage.origin !== "";
+    const hasRecord = cluster.version > BASE_VERSION && !isRestoring && !lacksFenceBase(cluster, node.term);
     const isStale = node.role === "leader" && this.#isBaseStale;
     if (isStale && mayChangeRecord(node)) this.#parts.clock.soon(() => this.#raiseFenceBase());
     if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord && !isStale) return this.#start(task, node);
