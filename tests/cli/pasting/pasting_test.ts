@@ -92,8 +92,8 @@ async function problemsInShells(command: string, cwd: string): Promise<string[]>
   const options = { cwd, detached: true, input: `${STAND_INS}${command}\n` };
   const script = await runProcess("bash", ["--norc", "-s"], options);
   const problems = script.stderr === "" ? [] : [script.stderr];
-  // Jobs in the background run in any order.
-  const callsIn = (output: string) => / &(\s|$)/.test(command) ? output.split("\n").sort().join("\n") : output;
+  // Jobs in the background and the stages of a pipeline run in any order.
+  const callsIn = (output: string) => / [&|](\s|$)/.test(command) ? output.split("\n").sort().join("\n") : output;
   for (const [shell, noStartupFiles] of [["bash", "--norc"], ["zsh", "-f"]]) {
     const { stdout } = await runProcess(shell, [noStartupFiles, "-i", "-s"], options);
     if (callsIn(stdout) !== callsIn(script.stdout)) {
