@@ -104,12 +104,14 @@ function channelsOf(kind: TopicKind): Reply {
 /** A Redis Cluster client adds up the `NUMSUB` of all nodes. The master's reply has the total, so a replica's must add nothing. */
 function countsOf(kind: TopicKind): Reply {
   return async ([, , ...names], { client, server }) => {
+    const replyWith = (countOf: (name: Bytes) => number): RespReply =>
+      list(names.flatMap((name) => [bulk(name), integer(countOf(name))]));
     if (kind === "channel" && client.expectsReplica && server.node.status().role !== "leader") {
-      return E.right(list(names.flatMap((name) => [bulk(name), integer(0)])));
+      return E.right(replyWith(() => 0));
     }
     return pipe(
       await server.subscriberCounts.count(kind, "named", names),
-      E.map((counts) => list(names.flatMap((name) => [bulk(name), integer(counts.get(asLatin1(name))?.count ?? 0)]))),
+      E.map((counts) => replyWith((name) => counts.get(asLatin1(name))?.count ?? 0)),
     );
   };
 }
