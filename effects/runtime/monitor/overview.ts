@@ -71,7 +71,7 @@ function fetchDiagnosis(member: MemberStatus, access: PeerAccess, signal: AbortS
 }
 
 async function fetchFromPeer(url: string, access: PeerAccess, signal: AbortSignal): Promise<Response> {
-  const { insecure, readToken, tls } = access;
+  const { insecure, tls } = access;
   const fetchWith = (token: Option<string>): Promise<Response> => {
     const headers: HeadersInit = O.isSome(token) ? { authorization: bearer(token.value) } : {};
     const init: RequestInit = { headers, signal, redirect: "error" };
@@ -80,11 +80,10 @@ async function fetchFromPeer(url: string, access: PeerAccess, signal: AbortSigna
   };
   if (!isExposed(url)) return await fetchWith(access.token());
   const response = await fetchWith(O.map(statusToken)(access.token()));
+  if (response.status !== 401 || !insecure || O.isNone(access.token())) return response;
   // A peer that runs 0.17.0 does not know the hash.
-  const substitute = insecure ? access.token() : readToken?.() ?? O.none;
-  if (response.status !== 401 || O.isNone(substitute)) return response;
   await response.body?.cancel();
-  return await fetchWith(substitute);
+  return await fetchWith(access.token());
 }
 
 /** A container advertises the loopback port that its host publishes. Other containers reach that port at its peer host. */

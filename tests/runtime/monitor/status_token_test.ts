@@ -19,7 +19,7 @@ Deno.test("the status page computes the same hash as a node", () => {
 const online = testsThatNeed("net", "env");
 
 online(
-  "a member asks its peer with the hash, and then at most with the read token",
+  "a member asks its peer with the hash, and with a token only if it is insecure",
   async () => {
     const [clock, random] = [new raft.SimulatedClock(), raft.seededRandom(1)];
     const network = raft.memoryNetwork(clock, random);
@@ -52,16 +52,17 @@ online(
         listen: "0.0.0.0:80",
         node: nodes[0],
         token: () => O.some("full"),
+        readToken: () => O.some("reader"),
       };
-      for (const readToken of [O.none, O.some("reader")]) {
+      for (const insecure of [false, true]) {
         const routes = { endpoints: [], findEndpoint: () => undefined };
-        await nodeHandler({ ...common, readToken: () => readToken }, routes).service.overview();
+        await nodeHandler({ ...common, insecure }, routes).service.overview();
       }
     } finally {
       globalThis.fetch = original.fetch;
       Deno.createHttpClient = original.createHttpClient;
       await clock.waitFor(Promise.all(nodes.map((node) => node.close())));
     }
-    assertEquals(sent, [statusToken("full"), statusToken("full"), "reader"].map((token) => `Bearer ${token}`));
+    assertEquals(sent, [statusToken("full"), statusToken("full"), "full"].map((token) => `Bearer ${token}`));
   },
 );
