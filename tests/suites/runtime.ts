@@ -16,6 +16,7 @@ import "../embedded/replicate/store_job_test.ts";
 import "../embedded/replicate/tie_breaker_test.ts";
 import "../embedded/replicate/tls_test.ts";
 import "../embedded/replicate/unreadable_state_test.ts";
+import "../runtime/client/clear_text_test.ts";
 import "../runtime/client/client_handler_test.ts";
 import "../runtime/client/client_watch_test.ts";
 import "../runtime/client/faults_test.ts";

@@ -5,7 +5,7 @@ import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { orThrow, type Problem, reasonOf } from "../../base/problem.ts";
 import { PLAINTEXT_HEADER } from "../../runtime/http/access_policy.ts";
-import { isExposed } from "../../runtime/http/status_token.ts";
+import { isExposed } from "../../runtime/http/direct_fetch.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";

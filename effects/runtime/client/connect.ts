@@ -7,7 +7,17 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { withAnySignal } from "../../base/abortable.ts";
 import { after, type Clock, now, wait } from "../../base/clock/clock.ts";
-import { CLOCK, DURATION, FUNCTION, LOGGER, RANDOM, required, STRING, STRINGS } from "../../base/options/types.ts";
+import {
+  BOOLEAN,
+  CLOCK,
+  DURATION,
+  FUNCTION,
+  LOGGER,
+  RANDOM,
+  required,
+  STRING,
+  STRINGS,
+} from "../../base/options/types.ts";
 import { Slab } from "../../wire/slab.ts";
 import { bearer } from "../http/bearer.ts";
 import { DirectFetcher, isPlainLoopback } from "../http/direct_fetch.ts";
@@ -45,13 +55,21 @@ export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
   /** The bearer token, or a function that returns it. Each `propose` and `read` calls it synchronously. Default: none. */
   readonly token?: string | (() => string);
   /**
+   * Sends the token to other computers over plain HTTP too. Default: false, so such a URL in `nodes` is an error, and
+   * one that a node announces is ignored.
+   */
+  readonly insecure?: boolean;
+  /**
    * The deadline of a request in milliseconds, including retries. Default: 10,000. A command that may have been applied
    * is retried for at most 40 seconds, because nodes eventually forget that they applied it.
    */
   readonly timeoutMs?: number;
-  /** Receives an error when a watch stalls. Default: errors are written to the console. */
+  /** Receives an error when a watch stalls or a node is ignored. Default: errors are written to the console. */
   readonly logger?: Logger;
-  /** Replaces the global `fetch`, for example to call a handler with `insecure` directly in tests. */
+  /**
+   * Replaces the global `fetch`, for example to call a handler with `insecure` directly in tests. It gets the token for
+   * any URL, because only it knows how a request travels.
+   */
   readonly fetch?: Fetch;
   /** The clock for timeouts and backoff. Default: the system clock. */
   readonly clock?: Pick<Clock, "now" | "after" | "date">;
@@ -74,7 +92,10 @@ export interface Client<Command, Reply, Query = never, Answer = never> {
   close(): void;
 }
 
-/** Creates a client. It connects on the first request. Throws if `nodes` is empty or contains an invalid URL. */
+/**
+ * Creates a client. It connects on the first request. Throws if `nodes` is empty, or if one of its URLs is invalid or
+ * would expose the token.
+ */
 export function connect<Command, Reply, Query = never, Answer = never>(
   options: ClientOptions<Command, Reply, Query, Answer>,
 ): Client<Command, Reply, Query, Answer> {
@@ -85,6 +106,7 @@ const OPTION_TABLE: OptionTable<ClientOptions<never, never>> = {
   nodes: required(STRINGS),
   codec: required(CLIENT_CODEC),
   token: { name: "a string or a function", is: (token) => STRING.is(token) || FUNCTION.is(token), isSecret: true },
+  insecure: BOOLEAN,
   timeoutMs: DURATION,
   logger: LOGGER,
   fetch: FUNCTION,
@@ -115,11 +137,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   #lastHeaders: { readonly token: string | undefined; readonly headers: CallHeaders } | undefined;
 
   constructor(options: ClientOptions<Command, Reply, Query, Answer>) {
-    const { clock = SYSTEM_CLOCK, nodes, random = systemRandom } = options;
+    const { clock = SYSTEM_CLOCK, insecure, logger = defaultLogger, nodes, random = systemRandom, token } = options;
     const fetch = options.fetch ?? ((url, init) => this.#fetch(url, init));
     this.#options = options;
     this.#parts = { clock, fetch, random };
-    this.#urls = new NodeUrls(nodes);
+    const protectsToken = token !== undefined && !insecure && options.fetch === undefined;
+    this.#urls = new NodeUrls(nodes, { protectsToken, logger });
     this.#sender = new RetryingSender(this.#urls, this.#parts);
   }
 

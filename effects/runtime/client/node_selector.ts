@@ -2,7 +2,9 @@
 // announced, follows hints to the leader, and remembers failures and the features that each node accepts.
 import type { Clock } from "../../base/clock/clock.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
+import type { Logger } from "../../base/logging/logger.ts";
 import type { Random } from "../../base/random/random.ts";
+import { isExposed } from "../http/direct_fetch.ts";
 import type { Feature } from "./routing_hints.ts";
 
 /** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
@@ -16,19 +18,36 @@ const AVOID_FEATURES_MS = 60_000;
 
 const MAX_DISCOVERED_URLS = 64;
 
+const EXPOSED_ADVICE = "Use https, or set `insecure` in `connect` if you trust the network.";
+const IGNORES_EXPOSED = "The client will not fail over to an announced node, because its token would cross the " +
+  `network in clear text. ${EXPOSED_ADVICE}`;
+
+interface UrlRules {
+  /** Whether requests have a token that must not cross the network in clear text. */
+  readonly protectsToken: boolean;
+  readonly logger: Logger;
+}
+
 /** The configured URLs, followed by the members that a node last reported. Shared by a client's requests and watches. */
 export class NodeUrls {
   readonly configured: readonly string[];
+  readonly #rules: UrlRules;
   #all: readonly string[];
   #lastHint = "";
+  #hasReportedExposed = false;
 
-  /** Throws if the list is empty or a URL is invalid. */
-  constructor(configured: readonly string[]) {
+  /** Throws if the list is empty, or if a URL is invalid or would expose the token. */
+  constructor(configured: readonly string[], rules: UrlRules) {
     if (configured.length === 0) {
       throw new BadInput("Cannot connect: `nodes` must be an array of at least one URL.");
     }
     this.configured = configured.map(normalizeUrl);
+    this.#rules = rules;
     this.#all = this.configured;
+    const exposed = this.configured.find((url) => this.exposesToken(url));
+    if (exposed !== undefined) {
+      throw new BadInput(`Cannot connect: the token would be sent to ${exposed} in clear text. ${EXPOSED_ADVICE}`);
+    }
   }
 
   get all(): readonly string[] {
@@ -40,7 +59,16 @@ export class NodeUrls {
     if (members === "" || members === this.#lastHint) return;
     this.#lastHint = members;
     const discovered = members.split(",", MAX_DISCOVERED_URLS).map((host) => withHost(source, host));
-    this.#all = [...new Set([...this.configured, ...discovered])];
+    this.#all = [...new Set([...this.configured, ...discovered.filter((url) => !this.exposesToken(url))])];
+    const exposed = discovered.find((url) => this.exposesToken(url));
+    if (exposed === undefined || this.#hasReportedExposed) return;
+    this.#hasReportedExposed = true;
+    this.#rules.logger.log("error", IGNORES_EXPOSED, { url: exposed });
+  }
+
+  /** A node that is reached over loopback may announce the addresses of other computers. */
+  exposesToken(url: string): boolean {
+    return this.#rules.protectsToken && isExposed(url);
   }
 }
 
@@ -91,6 +119,7 @@ export class NodeSelector {
     this.#silentSince.delete(source);
     if (leader === "") return;
     const url = withHost(source, leader);
+    if (this.#urls.exposesToken(url)) return;
     if (this.#clock.now() - (this.#failedAt.get(url) ?? -Infinity) > AVOID_FAILED_LEADER_MS) this.#current = url;
   }
 

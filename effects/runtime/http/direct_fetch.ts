@@ -13,6 +13,11 @@ export function isPlainLoopback(url: string): boolean {
   return protocol === "http:" && isLoopback(hostname.replace(/^\[|\]$/g, ""));
 }
 
+/** Whether others on the network could read a request to `url`. */
+export function isExposed(url: string): boolean {
+  return new URL(url).protocol === "http:" && !isPlainLoopback(url);
+}
+
 /** Fetches `http:` URLs without a proxy, and keeps its connections open until `close`. */
 export class DirectFetcher {
   /** By host and port. Deno bypasses the proxy only through a client that is bound to one address. */
