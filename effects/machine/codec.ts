@@ -58,11 +58,14 @@ export function hasSchema(codec: Codec<unknown>): boolean {
   return HAS_SCHEMA in codec;
 }
 
-const ENCODE_COMMAND: unique symbol = Symbol.for("raftfold.encodeCommand");
+const ENCODE_STRICTLY: unique symbol = Symbol.for("raftfold.encodeStrictly");
 
-/** Gives `encode` a stricter variant. A command can still be refused, whereas a reply or a state is already applied. */
-export function withCommandVariant<A>(encode: Codec<A>["encode"], strict: Codec<A>["encode"]): Codec<A>["encode"] {
-  return Object.assign(encode, { [ENCODE_COMMAND]: strict });
+/**
+ * Gives `encode` a stricter variant for commands and states, which every replica must get back unchanged. No replica
+ * computes with a decoded reply, so that may be converted.
+ */
+export function withStrictVariant<A>(encode: Codec<A>["encode"], strict: Codec<A>["encode"]): Codec<A>["encode"] {
+  return Object.assign(encode, { [ENCODE_STRICTLY]: strict });
 }
 
 /** Encodes a new command, with the stricter variant if there is one. */
@@ -71,11 +74,11 @@ export function encodeNewCommand<A>(codec: Codec<A>, command: A): ReturnType<Cod
 }
 
 function strictEncoderOf<A>(codec: Codec<A>): Codec<A>["encode"] | undefined {
-  return Reflect.get(codec.encode, ENCODE_COMMAND);
+  return Reflect.get(codec.encode, ENCODE_STRICTLY);
 }
 
-/** The variant of `codec` for new commands. */
-export function forCommands<A>(codec: Codec<A>): Codec<A> {
+/** The variant of `codec` for new commands and for states. */
+export function strictVariantOf<A>(codec: Codec<A>): Codec<A> {
   const encode = strictEncoderOf(codec);
   return encode === undefined ? codec : { ...codec, encode };
 }

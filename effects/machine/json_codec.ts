@@ -4,7 +4,7 @@ import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
 import { Slab } from "../wire/slab.ts";
-import { type Codec, type SchemaCodec, withCommandVariant, withSchema, withType } from "./codec.ts";
+import { type Codec, type SchemaCodec, withSchema, withStrictVariant, withType } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
 import { findJsonLoss, findUnrestored } from "./values/json_loss.ts";
 import { encodeOutput, isStandardSchema, type StandardSchema, validate } from "./values/schema.ts";
@@ -12,8 +12,8 @@ import { encodeOutput, isStandardSchema, type StandardSchema, validate } from ".
 const MEDIA_TYPE = "application/json";
 
 const ENCODER = new TextEncoder();
-/** Only raftfold gets the bytes of a command, and it copies them at once. */
-const COMMANDS = new Slab();
+/** Only raftfold gets the bytes of the strict variant, and it copies them at once. */
+const SLAB = new Slab();
 const LENIENT_DECODER = new TextDecoder();
 const STRICT_DECODER = new TextDecoder("utf-8", { fatal: true });
 
@@ -25,8 +25,8 @@ const LOSS_ADVICE = "Use valueCodec in place of jsonCodec if it is data, or let 
 
 /**
  * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes. `encode` throws
- * for data that JSON would lose, such as a `Map` or `NaN`. A command is also refused if a `Date` in it would come back
- * as a string.
+ * for data that JSON would lose, such as a `Map` or `NaN`. A command or a state is also refused if a `Date` in it would
+ * come back as a string.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -59,9 +59,9 @@ function codecOfType(type: t.Mixed): Codec<unknown> {
     const decoded = type.decode(parsed.right);
     return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
   }
-  const encode = withCommandVariant(
+  const encode = withStrictVariant(
     (value: unknown) => encodeJson(type.encode(value)),
-    (command) => encodeCommand(command, type.encode(command), decode),
+    (value) => encodeStrictly(value, type.encode(value), decode),
   );
   return withType(type, { mediaType: MEDIA_TYPE, encode, decode });
 }
@@ -71,10 +71,10 @@ function codecOfSchema(schema: StandardSchema): Codec<unknown> {
     const parsed = decodeJson(bytes);
     return E.isLeft(parsed) ? parsed : validate(schema, parsed.right);
   }
-  const ofCommands = { encode: (output: unknown) => encodeCommand(output, output, decode), decode: decodeJson };
-  const encode = withCommandVariant(
+  const strict = { encode: (output: unknown) => encodeStrictly(output, output, decode), decode: decodeJson };
+  const encode = withStrictVariant(
     (value: unknown) => encodeOutput(schema, { encode: encodeJson, decode: decodeJson }, value),
-    (command) => encodeOutput(schema, ofCommands, command),
+    (value) => encodeOutput(schema, strict, value),
   );
   return withSchema({ mediaType: MEDIA_TYPE, encode, decode });
 }
@@ -92,11 +92,11 @@ function toJson(output: unknown, onConverted?: () => void): string {
 }
 
 /** Only a decoded copy shows whether the type restores what `toJSON` has converted. */
-function encodeCommand(command: unknown, output: unknown, decode: Codec<unknown>["decode"]): Uint8Array {
+function encodeStrictly(value: unknown, output: unknown, decode: Codec<unknown>["decode"]): Uint8Array {
   let hasConverted = false;
-  const bytes = COMMANDS.encode(toJson(output, () => hasConverted = true));
+  const bytes = SLAB.encode(toJson(output, () => hasConverted = true));
   const decoded = hasConverted ? decode(bytes) : null;
-  if (decoded !== null && E.isRight(decoded)) refuse(findUnrestored(command, decoded.right));
+  if (decoded !== null && E.isRight(decoded)) refuse(findUnrestored(value, decoded.right));
   return bytes;
 }
 

@@ -2,7 +2,7 @@
 // a user's codec that is not bytes, and shares no memory with one.
 import { E } from "../../core/fp_ts.ts";
 import { isInstance } from "../base/realm.ts";
-import { type Codec, forCommands } from "./codec.ts";
+import { type Codec, strictVariantOf } from "./codec.ts";
 import { defaultCodec, wrapCodec } from "./values/codecs.ts";
 import type { Encoding } from "./values/encoding.ts";
 import { describeKind } from "./values/value_paths.ts";
@@ -13,7 +13,7 @@ const COMMAND_ENCODING: Encoding = { name: "command", advice: "Use plain data, o
 /** Wraps the user's codec, or returns the default one. Its `encode` throws for a value that the log cannot hold. */
 export function logCodec<A>(name: "commandCodec" | "stateCodec", given: Codec<A> | undefined): Codec<A> {
   if (given === undefined) return defaultCodec(name === "stateCodec" ? STATE_ENCODING : COMMAND_ENCODING);
-  return wrapCodec(name === "commandCodec" ? forCommands(given) : given, (codec): Codec<A> => ({
+  return wrapCodec(strictVariantOf(given), (codec): Codec<A> => ({
     mediaType: codec.mediaType,
     encode(value) {
       const encoded: unknown = codec.encode(value);

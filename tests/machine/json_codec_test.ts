@@ -2,7 +2,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import * as t from "io-ts";
 import { Buffer } from "node:buffer";
-import { forCommands } from "../../effects/machine/codec.ts";
+import { strictVariantOf } from "../../effects/machine/codec.ts";
 import { jsonCodec } from "../../effects/machine/json_codec.ts";
 import { right } from "../support/either.ts";
 
@@ -51,7 +51,7 @@ Deno.test("jsonCodec converts dates, public fields and getters, and omits an und
 });
 
 Deno.test("jsonCodec refuses a command whose Date would come back as a string, unless the type restores it", () => {
-  const { encode } = forCommands(codec);
+  const { encode } = strictVariantOf(codec);
   assertThrows(() => encode({ data: [{ at: new Date(0) }] }), TypeError, "value.data[0].at is an instance of Date");
   assertThrows(() => encode({ data: new URL("https://shop.example") }), TypeError, "value.data is an instance of URL");
   assertThrows(() => encode({ data: Buffer.of(1) }), TypeError, "value.data is an instance of Buffer");
@@ -61,6 +61,6 @@ Deno.test("jsonCodec refuses a command whose Date would come back as a string, u
     (text) => t.success(new Date(`${text}`)),
     t.identity,
   );
-  const restoring = forCommands(jsonCodec(t.type({ at: date })));
+  const restoring = strictVariantOf(jsonCodec(t.type({ at: date })));
   assertEquals(right(restoring.decode(restoring.encode({ at: new Date(0) }))), { at: new Date(0) });
 });

@@ -2,7 +2,15 @@
 import { equalBytes } from "../../../core/bytes.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { asEither, logCodec } from "../machine_codecs.ts";
-import { ACCEPTS_ANY_VALUE, type Codec, forCommands, hasSchema, typeOfCodec, withSchema, withType } from "../codec.ts";
+import {
+  ACCEPTS_ANY_VALUE,
+  type Codec,
+  hasSchema,
+  strictVariantOf,
+  typeOfCodec,
+  withSchema,
+  withType,
+} from "../codec.ts";
 import { defaultCodec, wrapCodec } from "../values/codecs.ts";
 
 const ENCODER = new TextEncoder();
@@ -29,7 +37,7 @@ export function commandCodec<Command>(given: Codec<Command> | undefined): Codec<
 function checkedCodec<Command>(given: Codec<Command>): Codec<Command> {
   if (given.mediaType !== "application/json") return logCodec("commandCodec", given);
   // JSON shares no memory with its values, so a codec such as `jsonCodec` is spared the host's copies.
-  return wrapCodec(forCommands(given), (codec): Codec<Command> => ({
+  return wrapCodec(strictVariantOf(given), (codec): Codec<Command> => ({
     mediaType: codec.mediaType,
     encode: (command) => codec.encode(command),
     decode: (data) => asEither(codec.decode(data)),

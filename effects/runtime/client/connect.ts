@@ -25,7 +25,7 @@ import { defaultLogger } from "../../base/logging/writers.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { ReadOptions, RequestOptions, WatchOptions } from "../node/contract/raft_node.ts";
 import { NO_OPTIONS, REQUEST_OPTIONS, requestOptions } from "../node/contract/request_options.ts";
-import { forCommands } from "../../machine/codec.ts";
+import { strictVariantOf } from "../../machine/codec.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { type Random, systemRandom } from "../../base/random/random.ts";
@@ -149,7 +149,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   propose(command: Command, options: RequestOptions = NO_OPTIONS): Promise<Either<ClientError, Reply>> {
     return this.#request(options, () => {
       const { command: commandCodec, reply: responseCodec } = this.#options.codec;
-      const requestCodec = forCommands(commandCodec);
+      const requestCodec = strictVariantOf(commandCodec);
       return { path: "propose", key: options.idempotencyKey, input: command, requestCodec, responseCodec };
     });
   }

@@ -63,4 +63,18 @@ for (const shell of SHELLS) {
       await assertRejects(() => members[1].propose({ ends: new Date(0) }), Error, "value.ends is an instance of Date");
     });
   });
+
+  Deno.test(`${shell}: no restart turns a Date in a state of jsonCodec into a string`, () => {
+    const machine: HostMachine<unknown, number, null> = {
+      initial: null,
+      stateCodec: jsonCodec(t.unknown),
+      apply: (_, time) => [{ ends: new Date(time) }, null],
+    };
+    return inShell(shell, machine, async ({ members, start }) => {
+      await members[1].propose(5);
+      await members[1].snapshot().catch(() => {});
+      await start(1, machine);
+      assertEquals(await members[1].read(), { ends: new Date(5) });
+    });
+  });
 }

@@ -5,7 +5,7 @@ import * as t from "io-ts";
 import * as v from "valibot";
 import { z } from "zod";
 import { type Codec, defineMachine, jsonCodec, stateMachineOf, valueCodec } from "../../../effects/mod.ts";
-import { forCommands } from "../../../effects/machine/codec.ts";
+import { strictVariantOf } from "../../../effects/machine/codec.ts";
 import { defineSqliteMachine, sqliteMachineOf, testSqliteMachine } from "../../../effects/machine/sqlite/mod.ts";
 import type { StandardSchema } from "../../../effects/machine/values/schema.ts";
 import { hasUnknownField, isNewCommand } from "../../../effects/machine/versions/new_commands.ts";
@@ -22,7 +22,7 @@ Deno.test("the output of a schema is stored, so its default runs once", () => {
     ];
     for (const codec of schemas.map(codecOf)) {
       calls = 0;
-      const data = forCommands(codec).encode({ name: " Ann ", other: 1 });
+      const data = strictVariantOf(codec).encode({ name: " Ann ", other: 1 });
       assertEquals([codec.decode(data), calls], [E.right({ id: 1, name: "Ann" }), 1]);
       assertThrows(() => codec.encode({ name: 5 }), TypeError, "name: Invalid");
       assertMatch(left(codec.decode(new TextEncoder().encode("{}"))), /^name: Invalid/);
@@ -61,9 +61,9 @@ Deno.test("valueCodec keeps what JSON would lose, and jsonCodec refuses it unles
   const codec = valueCodec(z.object({ at: z.date(), cents: z.bigint(), tags: z.set(z.string()) }));
   assertEquals(codec.decode(codec.encode(value)), E.right(value));
   assertThrows(() => jsonCodec(z.date()).encode(value.at), TypeError, "use valueCodec");
-  assertThrows(() => forCommands(jsonCodec(z.unknown())).encode(value.at), TypeError, "JSON cannot hold");
+  assertThrows(() => strictVariantOf(jsonCodec(z.unknown())).encode(value.at), TypeError, "JSON cannot hold");
   const coerced = jsonCodec(z.coerce.date());
-  assertEquals(coerced.decode(forCommands<unknown>(coerced).encode("1970-01-01T00:00:00.005Z")), E.right(value.at));
+  assertEquals(coerced.decode(strictVariantOf<unknown>(coerced).encode("1970-01-01T00:00:00.005Z")), E.right(value.at));
 });
 
 Deno.test("a field is new only if the caller gives it, and only the new schema keeps it", () => {
