@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { callOf } from "../engine/replica.ts";
 import { assertProblem, serverTest, type Subject } from "./client.ts";
 
 async function fill({ ask }: Subject, keys: readonly string[]): Promise<void> {
@@ -108,12 +109,59 @@ for (const encoding of ["utf8", "base64"]) {
   });
 }
 
-serverTest("a scan resumes even if the long key at its cursor was deleted", async (subject) => {
-  await storeAll(subject, LONG_KEYS);
-  const { next } = JSON.parse(JSON.stringify(await scan(subject, "?limit=1")));
-  await subject.node.propose({ type: "Delete", cf: "default", keys: [new TextEncoder().encode(LONG_KEYS[1])] });
-  const { pairs } = JSON.parse(JSON.stringify(await scan(subject, `?start=${next}`)));
-  assertEquals(pairs.map(({ value }: { value: string }) => atob(value)), ["x1", "x3"]);
+async function deleteAll({ node }: Subject, keys: readonly string[]): Promise<void> {
+  await node.propose({ type: "Delete", cf: "default", keys: keys.map((key) => new TextEncoder().encode(key)) });
+}
+
+async function page(subject: Subject, start: string, limit: number): Promise<{ values: string[]; next: string }> {
+  const query = new URLSearchParams({ start, encoding: "utf8", limit: `${limit}` });
+  const { pairs, next } = JSON.parse(JSON.stringify(await scan(subject, `?${query}`)));
+  return { values: pairs.map(({ value }: { value: string }) => value), next };
+}
+
+const DELETIONS = [
+  ["the next key", [LONG_KEYS[1]], ["x3"]],
+  ["the last key of the page", [LONG_KEYS[0]], ["x2", "x3"]],
+  ["every long key", LONG_KEYS, []],
+] as const;
+
+for (const [name, deleted, rest] of DELETIONS) {
+  serverTest(`a scan of long keys repeats no pair after ${name} was deleted`, async (subject) => {
+    await storeAll(subject, LONG_KEYS);
+    const { next } = await page(subject, "", 1);
+    await deleteAll(subject, deleted);
+    assertEquals((await page(subject, next, 10)).values, [...rest]);
+  });
+}
+
+serverTest("a scan fails if its position among long keys is lost", async (subject) => {
+  await storeAll(subject, [...LONG_KEYS, `${LONG_KEYS[2]}x4`]);
+  const { next } = await page(subject, "", 2);
+  await deleteAll(subject, LONG_KEYS.slice(1));
+  const query = new URLSearchParams({ start: next, encoding: "utf8" });
+  await assertProblem(await subject.ask("GET", `/raw/default?${query}`), 409, "OperationFailed");
+});
+
+serverTest("a scan never loses its position among long keys that differ early", async (subject) => {
+  const keys = ["a", "b", "c", "d"].map((name) => `${name}${"€".repeat(10_000)}${name}${name}`);
+  await storeAll(subject, keys);
+  const { next } = await page(subject, "", 2);
+  await deleteAll(subject, keys.slice(1, 3));
+  assertEquals((await page(subject, next, 10)).values, ["dd"]);
+});
+
+serverTest("a scan gets past long keys that hold collections", async (subject) => {
+  await storeAll(subject, [LONG_KEYS[0], "z9"]);
+  const calls = LONG_KEYS.slice(1).map((key) => callOf(["rpush", key, "element"]));
+  await subject.node.propose({ type: "Run", cf: "default", calls });
+  const found: string[] = [];
+  let start: string | null = "";
+  for (let pages = 0; start !== null && pages < 5; pages++) {
+    const { values, next } = await page(subject, start, 1);
+    found.push(...values);
+    start = next;
+  }
+  assertEquals([found, start], [["x1", "z9"], null]);
 });
 
 serverTest("POST reads, lists and removes keys that are too long for a URL", async (subject) => {

@@ -1,8 +1,8 @@
 // The endpoints at `/raw/{cf}`.
 //
 // `GET /raw/{cf}?start=&limit=` lists pairs in byte order of their keys. Passing the response's `next` as `start`
-// fetches the next page. If that key is too long for a URL, `next` is a cursor instead. `POST` takes a key from the
-// body.
+// fetches the next page. If that key is too long for a URL, `next` is a prefix of it, or else a cursor. `POST` takes a
+// key from the body.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -13,6 +13,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { Bytes } from "../../../../core/entry.ts";
+import { compareBytes, concatBytes } from "../../../base/bytes.ts";
 import { type Awaitable, badRequest, type HttpProblem, problem } from "../../../runtime/http/http_problem.ts";
 import {
   both,
@@ -36,7 +37,7 @@ export function getScan(call: Call): HttpResult {
     E.flatMap((parameters) => both(parseScanParameters(call, parameters), startOf(parameters))),
     E.match(TE.left, ([listing, start]) =>
       pipe(
-        "digest" in start ? resolveCursor(call, listing, start) : TE.right(start),
+        "nextDigest" in start ? resolveCursor(call, listing, start) : TE.right(start),
         TE.flatMap((start) => listFrom(call, listing, start)),
       )),
   );
@@ -68,11 +69,21 @@ function parseScanParameters(call: Call, parameters: Parameters): Either<HttpPro
 }
 
 /** Responds with one page of pairs, beginning at `start`. */
-function listFrom(call: Call, { cf, limit, encoding, options }: ScanParameters, start: Bytes): HttpResult {
+function listFrom(call: Call, listing: ScanParameters, start: Bytes): HttpResult {
+  const { cf, limit, encoding, options } = listing;
   return scan(call, { type: "Scan", cf, start, limit, withDeadlines: true }, options, (found) => {
+    // A cursor needs a pair, and a page of only collections and expired keys has none.
+    if (found.pairs.length === 0 && O.isSome(found.next) && found.next.value.length > maxStartBytes(call)) {
+      return listFrom(call, listing, found.next.value)();
+    }
     const size = found.pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     return call.service.replies.encoded(size, () => pairsReply(call, found, encoding));
   });
+}
+
+/** Percent-encoding takes up to three characters per byte. The last quarter of a URL is for other parameters. */
+function maxStartBytes(call: Call): number {
+  return Math.floor(call.service.limits.maxUrlLength / 4);
 }
 
 function encodingOf(parameters: Parameters): Either<HttpProblem, Encoding> {
@@ -91,24 +102,35 @@ function startOf(parameters: Parameters): Either<HttpProblem, Bytes | ScanCursor
 }
 
 /**
- * Finds the key that a cursor refers to. If it was deleted, the scan resumes at the cursor's prefix, which may repeat
- * pairs but never skips one.
+ * Finds where the page after a cursor starts. If both of the cursor's keys were deleted, nothing shows which of the keys
+ * with its prefix were already returned, so the scan fails instead of repeating or skipping them.
  */
-function resolveCursor(call: Call, listing: ScanParameters, position: ScanCursor): TaskEither<HttpProblem, Bytes> {
+function resolveCursor(call: Call, listing: ScanParameters, cursor: ScanCursor): TaskEither<HttpProblem, Bytes> {
   const { cf, options } = listing;
-  const { prefix } = position;
+  const { prefix } = cursor;
   return async () => {
+    let isPrefixUsed = false;
     for (let start: Option<Bytes> = O.some(prefix); O.isSome(start) && startsWith(start.value, prefix);) {
       const query: Scan = { type: "Scan", cf, start: start.value, limit: call.service.limits.maxScan };
       const page: Either<HttpProblem, Pairs> = await scan(call, query, options, E.right)();
       if (E.isLeft(page)) return page;
-      const found = page.right.pairs.find(({ key }) => matchesCursor(position, key));
-      if (found !== undefined) return E.right(found.key);
+      for (const { key } of page.right.pairs.filter(({ key }) => startsWith(key, prefix))) {
+        const digest = digestOfKey(key);
+        if (digest.startsWith(cursor.nextDigest)) return E.right(key);
+        if (digest.endsWith(cursor.lastDigest)) return E.right(concatBytes([key, Uint8Array.of(0)]));
+        isPrefixUsed = true;
+      }
       start = page.right.next;
     }
-    return E.right(prefix);
+    return isPrefixUsed ? E.left(POSITION_LOST) : E.right(prefix);
   };
 }
+
+const POSITION_LOST: HttpProblem = problem(
+  409,
+  "OperationFailed",
+  "The keys on both sides of this cursor were deleted. To continue, POST the last key that you received with action=list.",
+);
 
 function startsWith(key: Bytes, prefix: Bytes): boolean {
   return key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
@@ -130,7 +152,7 @@ interface ScannedPair {
 }
 
 function pairsReply(call: Call, found: ScannedPairs, encoding: Encoding): Either<HttpProblem, Response> {
-  const { request, service: { limits: { maxUrlLength }, replies } } = call;
+  const { request, service: { replies } } = call;
   const pairs: ScannedPair[] = [];
   for (const [i, pair] of found.pairs.entries()) {
     const key = stringOf(pair.key, encoding);
@@ -140,36 +162,53 @@ function pairsReply(call: Call, found: ScannedPairs, encoding: Encoding): Either
     pairs.push({ key: key.right, value: value.right, expires: O.toUndefined(found.deadlines?.[i] ?? O.none) });
   }
   if (O.isNone(found.next)) return replies.json(request, { pairs, next: null });
-  const { value: key } = found.next;
-  // Percent-encoding takes up to three characters per byte. The last quarter is reserved for other parameters.
-  if (4 * key.length > maxUrlLength) return replies.json(request, { pairs, next: formatCursor(key, encoding) });
-  return pipe(stringOf(key, encoding), E.flatMap((next) => replies.json(request, { pairs, next })));
+  return pipe(
+    formatNext(found.next.value, found.pairs.at(-1)?.key, maxStartBytes(call), encoding),
+    E.flatMap((next) => replies.json(request, { pairs, next })),
+  );
 }
 
-// The scan cursor for a key that is too long for a URL: a prefix of the key and a digest of the whole key.
+/** Formats the `start` of the page that begins at the key `next`, and follows the key `last`. */
+function formatNext(
+  next: Bytes,
+  last: Bytes | undefined,
+  maxBytes: number,
+  encoding: Encoding,
+): Either<HttpProblem, string> {
+  if (next.length <= maxBytes || last === undefined) return stringOf(next, encoding);
+  let length = Math.min(maxBytes, PREFIX_BYTES);
+  while (encoding === "utf8" && length > 1 && isContinuationByte(next[length])) length--;
+  const prefix = next.subarray(0, length);
+  if (compareBytes(prefix, last) > 0) return stringOf(prefix, encoding);
+  const digests = digestOfKey(next).slice(0, NEXT_DIGEST_CHARS) + digestOfKey(last).slice(NEXT_DIGEST_CHARS);
+  return E.right(`${cursorMarker(encoding)}~${Buffer.from(prefix).toString("base64url")}.${digests}`);
+}
+
+function isContinuationByte(byte: number): boolean {
+  return (byte & 0xc0) === 0x80;
+}
+
+// The scan cursor between two keys that no prefix separates within a URL. Either key is enough to find the position.
 //
 // ```text
-// position   "~" · prefix of the key in base64 · "." · digest of the key in base64
+// cursor   "~" · common prefix in base64 · "." · start of the next key's digest · end of the last key's digest
 // ```
 //
 // With `encoding=utf8`, a key could also start with `~`, so the cursor is preceded by a NUL byte.
 
 interface ScanCursor {
   readonly prefix: Bytes;
-  readonly digest: string;
+  readonly nextDigest: string;
+  readonly lastDigest: string;
 }
 
-/** The number of key bytes in a cursor. */
+/** The maximum number of bytes that `next` keeps of a key that is too long. */
 const PREFIX_BYTES = 2_048;
+/** Half of a digest in base64. */
+const NEXT_DIGEST_CHARS = 21;
 
 const ASCII = new TextDecoder("latin1");
 const CURSOR_PATTERN = /^~([\w-]+)\.([\w-]{43})$/;
-
-/** Formats the cursor for a key that is longer than {@linkcode PREFIX_BYTES}. */
-function formatCursor(key: Bytes, encoding: Encoding): string {
-  const prefix = Buffer.from(key.subarray(0, PREFIX_BYTES)).toString("base64url");
-  return `${cursorMarker(encoding)}~${prefix}.${digestOfKey(key)}`;
-}
 
 /** Parses a decoded `start` parameter as a cursor. Returns undefined for an ordinary key. */
 function parseCursor(start: Bytes, encoding: Encoding): ScanCursor | undefined {
@@ -177,12 +216,12 @@ function parseCursor(start: Bytes, encoding: Encoding): ScanCursor | undefined {
   const mark = cursorMarker(encoding);
   const match = text.startsWith(mark) ? CURSOR_PATTERN.exec(text.slice(mark.length)) : null;
   if (match === null || match[1].length % 4 === 1) return undefined;
-  return { prefix: Buffer.from(match[1], "base64url"), digest: match[2] };
-}
-
-/** Whether the cursor refers to `key`. */
-function matchesCursor({ digest }: ScanCursor, key: Bytes): boolean {
-  return key.length > PREFIX_BYTES && digestOfKey(key) === digest;
+  const [, prefix, digests] = match;
+  return {
+    prefix: Buffer.from(prefix, "base64url"),
+    nextDigest: digests.slice(0, NEXT_DIGEST_CHARS),
+    lastDigest: digests.slice(NEXT_DIGEST_CHARS),
+  };
 }
 
 function cursorMarker(encoding: Encoding): string {
