@@ -110,7 +110,7 @@ Deno.test("a proposal that a later one has overtaken is rejected, not retried ou
     requests: { rejected, timeoutMs: 1_000 },
     rpc: { run: "0123456789abcdef" },
     cluster: { mayPropose: true, local: { loggedVersion: 10 } },
-    disk: { logFits: () => true },
+    disk: { directory: { refusesBatch: () => false }, logFits: () => true },
     persistence: { busy: false },
     stamping: { knowsTime: true, stamp: (entries: unknown) => entries, rejected: () => {} },
   };

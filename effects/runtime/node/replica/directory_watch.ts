@@ -13,7 +13,7 @@ import {
   withCheck,
 } from "../../../../core/disk/directory.ts";
 import { withoutUncommittedWrites } from "../../../../core/disk/writes.ts";
-import type { Entry } from "../../../../core/entry.ts";
+import type { Proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
 import { isStamped, readStamp, type Stamped } from "../../session/stamp.ts";
 import type { Alarm } from "../../diagnosis/observation.ts";
@@ -44,9 +44,20 @@ export class DirectoryWatch {
     return this.isLost;
   }
 
+  /**
+   * Whether a batch has a write that this node must not append. The log is checked for each batch, so no write that
+   * arrives after its deletion is acknowledged. A durable state needs no such check, because the log has the write too.
+   */
+  refusesBatch(entries: readonly Proposal[]): boolean {
+    if (entries.length === 0) return false;
+    const { abilities: { storage }, clock } = this.#parts;
+    if (!this.refusesWrites() && storage.isUnlinked()) this.#checks = withCheck(this.#checks, true, clock.now());
+    return this.isLost && entries.some(isWrite);
+  }
+
   /** Returns the part of a leader's message that this node may acknowledge. */
   acceptable(append: Append): Append {
-    return append.entries.length > 0 && this.refusesWrites() ? withoutUncommittedWrites(append, isWrite) : append;
+    return this.refusesBatch(append.entries) ? withoutUncommittedWrites(append, isWrite) : append;
   }
 
   #checkIfDue(activity: Activity): void {
@@ -64,7 +75,7 @@ export class DirectoryWatch {
 }
 
 /** An entry without data, or with only a timestamp, is not a write. Reads wait for such entries. */
-function isWrite({ data, type }: Entry): boolean {
+function isWrite({ data, type }: Proposal): boolean {
   if (type !== "normal" || data.length === 0) return false;
   return !isStamped(data) || E.exists((stamped: Stamped) => stamped.data.length > 0)(readStamp(data));
 }

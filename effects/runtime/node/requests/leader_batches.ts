@@ -112,7 +112,11 @@ export class LeaderBatches<Command, Reply> {
     if (current.length === 0 && own.length === 0) return;
     const { disk } = this.#parts;
     const all = own.length === 0 ? current : [...current, this.#submissionOf(own)];
-    if (disk.logFits(entriesOf(all))) {
+    const entries = entriesOf(all);
+    if (disk.directory.refusesBatch(entries)) {
+      for (const { report } of current) report(E.left("TransferInProgress"));
+      if (own.length > 0) this.#own.settle(own, E.left("DirectoryDeleted"));
+    } else if (disk.logFits(entries)) {
       this.#append(all);
     } else if (disk.isDispensable) {
       // A leader that others can replace is about to transfer leadership, so its clients only have to wait.

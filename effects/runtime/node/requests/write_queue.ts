@@ -325,7 +325,7 @@ function countWithin<Reply>(proposals: readonly PendingProposal<Reply>[], maxByt
   return proposals.length;
 }
 
-const DIRECTORY_REMEDY = "Keep the node running, because it may have the only copy of the data. Move its data " +
+export const DIRECTORY_REMEDY = "Keep the node running, because it may have the only copy of the data. Move its data " +
   "directory back, or take a backup. See docs/guides/troubleshooting.md#the-data-directory-was-deleted.";
 
 /** A leader's response carries only the reason, so the node that holds the request adds this explanation. */

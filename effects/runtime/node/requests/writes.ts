@@ -36,7 +36,7 @@ import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import { AppendedProposals } from "./appended_proposals.ts";
 import { type Batch, type Forward, ForwardedProposals } from "./forwarded_proposals.ts";
 import type { Requests } from "./requests.ts";
-import { LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
+import { DIRECTORY_REMEDY, LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
 import { BatchWindow } from "./batch_window.ts";
 import { LeaderBatches, type LeaderBatchesParts } from "./leader_batches.ts";
 
@@ -322,6 +322,7 @@ const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
 
 /** The refusal of a batch carries only its reason, so the node that holds the request explains it. */
 const EXPLANATIONS: Partial<Record<WhyRejected, string>> = {
+  DirectoryDeleted: DIRECTORY_REMEDY,
   DiskFull: LOG_IS_FULL,
   Overloaded: "The connection to the leader has too much unsent data.",
 };

@@ -57,7 +57,6 @@ Deno.test("a sole node without its directory refuses writes and compaction until
   await using world = await started(1);
   const { cluster, leader, lost, run } = world;
   lost.add(1);
-  await cluster.clock.advance(100);
   assertObjectMatch(left(await run(leader.propose(1))), REFUSED);
   assertObjectMatch(left(await run(leader.propose(1, { idempotencyKey: "key" }))), REFUSED);
   await assertRejects(() => run(leader.compact()), Error, "the data directory was deleted");
@@ -81,11 +80,19 @@ landingTest("a leader without its directory hands over, and follows without a ne
   await world.assertServes(leader, 101);
 });
 
+landingTest("a leader appends no write that follows the loss of its directory, however soon", async () => {
+  await using world = await started(3);
+  const { followers, leader, lost, run } = world;
+  lost.add(leader.id);
+  const [own, forwarded] = await run(Promise.all([leader.propose(1), followers[0].propose(1)]));
+  assertObjectMatch(left(own), REFUSED);
+  assertEquals(right(forwarded), 2);
+});
+
 landingTest("followers without their directories form no quorum for a write", async () => {
   await using world = await started(3);
   const { cluster, followers, leader, lost, run } = world;
   for (const { id } of followers) lost.add(id);
-  await cluster.clock.advance(100);
   assertEquals(left(await run(leader.propose(1, { timeoutMs: 20_000 }))).type, "Timeout");
   for (const node of cluster.nodes.values()) await world.assertServes(node, 1);
   lost.delete(followers[0].id);

@@ -202,7 +202,7 @@ export const RUNTIME: readonly Mutant[] = [
       replace: "if (true || ",
     }, {
       file: "effects/runtime/node/requests/leader_batches.ts",
-      find: "if (disk.logFits(entriesOf(all)))",
+      find: "if (disk.logFits(entries))",
       replace: "if (true)",
     }],
     description: "A nearly full disk neither rejects writes nor has its log compacted, so its node stops.",
