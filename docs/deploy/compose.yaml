@@ -14,7 +14,7 @@ x-environment: &environment
   RAFTFOLD_CLIENT_TLS_KEY: /run/secrets/client-key.pem
   # Keep the budget at two thirds of mem_limit, because one large request can take a node beyond its budget.
   RAFTFOLD_MEMORY_MIB: "1024"
-  # Keep this equal to the budget. By default the heap gets half of mem_limit, which one script can fill.
+  # Keep this equal to the budget. By default the heap gets half of mem_limit, which lowers request-max-memory.
   DENO_V8_FLAGS: --max-heap-size=1024
 
 # The whole directory, because a single mounted file keeps its old content when it is replaced by renaming.

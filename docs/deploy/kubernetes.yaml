@@ -61,7 +61,7 @@ spec:
             - { name: RAFTFOLD_DATA, value: /data }
             # Keep the budget at two thirds of the memory limit, because one large request can take a node beyond it.
             - { name: RAFTFOLD_MEMORY_MIB, value: "1024" }
-            # Keep this equal to the budget. By default the heap gets half of the limit, which one script can fill.
+            # Keep this equal to the budget. By default the heap gets half of the limit, which lowers request-max-memory.
             - { name: DENO_V8_FLAGS, value: "--max-heap-size=1024" }
             - { name: RAFTFOLD_TOKEN_FILE, value: /secrets/token }
             - { name: RAFTFOLD_TLS_CA, value: /secrets/ca.pem }

@@ -2,9 +2,11 @@
 // same limits for a request from the smallest recorded budget (`machine/cluster_limits.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../base/clock/clock.ts";
+import { heapUsage } from "../base/platform/heap.ts";
 import type { RaftNode } from "../runtime/node/contract/raft_node.ts";
 import type { Call } from "./engine/call.ts";
 import { fromLatin1 } from "./engine/words.ts";
+import { budgetWithinHeap } from "./machine/cluster_limits.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";
 import type { ClusterLimits, KvAnswer, KvQuery } from "./machine/query.ts";
 
@@ -24,11 +26,16 @@ const READ_LIMITS: KvQuery = { type: "Read", cf: "default", calls: [] };
 type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "propose" | "read" | "status">;
 
 /**
- * Updates this node's stored budget, drops the budgets of former members, and returns the cluster's limits. `budget` is
- * in bytes, or `Infinity` for none. A cluster without any budget stores limits only if they are `required`. After a
- * failure, the next call tries again.
+ * Updates this node's stored budget, drops the budgets of former members, and returns the cluster's limits. `memoryBytes`
+ * is `Infinity` without a budget. A small heap lowers it. A cluster without any budget stores limits only if they are
+ * `required`. After a failure, the next call tries again.
  */
-export async function shareBudget(node: KvNode, budget: number, required: boolean): Promise<ClusterLimits | undefined> {
+export async function shareBudget(
+  node: KvNode,
+  memoryBytes: number,
+  required: boolean,
+): Promise<ClusterLimits | undefined> {
+  const budget = budgetWithinHeap(memoryBytes, heapUsage().limitBytes);
   // The second read also keeps a node that is behind from proposing an outdated list of members.
   for (const consistency of ["stale", "linearizable"] as const) {
     const found = await node.read(READ_LIMITS, { consistency });

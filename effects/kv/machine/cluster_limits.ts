@@ -28,8 +28,8 @@ const RUNTIME_BYTES = 160 * MIB;
  * it, because it holds its memory only briefly, runs on one node, and is not repeated after a restart.
  */
 const THIRDS = { writeBeforeVersion5: 1, write: 2, read: 3 };
-/** The heap that the program and full caches take between requests. */
-const IDLE_HEAP_BYTES = 80 * MIB;
+/** The part of the heap's old generation that the program and full caches take between requests. */
+const IDLE_HEAP_BYTES = 64 * MIB;
 /** Enough for a write of the largest size. */
 const MIN_REQUEST_MEMORY = 32 * MIB;
 
@@ -86,9 +86,13 @@ export function requestMemoryOf(budget: number, thirds: number = THIRDS.write): 
   return Math.min(Math.max(Math.floor((budget - RUNTIME_BYTES) * thirds / 3), MIN_REQUEST_MEMORY), MAX_DEFAULT_MEMORY);
 }
 
-/** The JavaScript heap that a node needs, because a script's strings can take all the memory that a read may use. */
-export function neededHeapOf(budget: number): number {
-  return requestMemoryOf(budget, THIRDS.read) + IDLE_HEAP_BYTES;
+/**
+ * Lowers a budget until its requests fit an old generation of `heapBytes`. A script's strings can take all the memory
+ * that a read may use, and a running process cannot enlarge its heap.
+ */
+export function budgetWithinHeap(budget: number, heapBytes: number): number {
+  const room = heapBytes - IDLE_HEAP_BYTES;
+  return requestMemoryOf(budget, THIRDS.read) <= room ? budget : Math.min(budget, RUNTIME_BYTES + room);
 }
 
 function limitsOf({ budgets, version, ...settings }: LimitSettings, kind: "read" | "write"): ClusterLimits {

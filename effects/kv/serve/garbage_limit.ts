@@ -1,10 +1,9 @@
 // Keeps garbage from pushing `serve` over its memory budget. V8 sizes its collections by the heap and lets dead byte
 // buffers pile up outside it. This changes process-wide state, so the library does not do it.
 import process from "node:process";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { isGranted } from "../../runtime/node/contract/memory_budget.ts";
-import { neededHeapOf } from "../machine/cluster_limits.ts";
 
 const CHECK_MS = 20;
 const GLIBC_SYMBOLS = { malloc_trim: { parameters: ["usize"], result: "i32" } } as const;
@@ -18,17 +17,6 @@ export function needsCollection(budget: number, rss: number, growth: number): bo
   const isNearLimit = rss > 0.65 * budget;
   const minGrowth = budget / (rss > 0.8 * budget ? 32 : 16);
   return isNearLimit && growth > minGrowth;
-}
-
-/**
- * A warning if one valid script could exhaust the heap, or null. A running process cannot raise its heap limit, and lower
- * limits for requests would refuse some that succeed.
- */
-export function heapWarning(budget: number, heapBytes: number = getHeapStatistics().heap_size_limit): string | null {
-  if (budget === Infinity || heapBytes >= neededHeapOf(budget)) return null;
-  const [heapMib, budgetMib] = [heapBytes, budget].map((bytes) => Math.round(bytes / 2 ** 20));
-  return `The JavaScript heap of ${heapMib} MiB is too small for the memory budget of ${budgetMib} MiB, so one script ` +
-    `could stop this node, also after a restart. Start it with DENO_V8_FLAGS=--max-heap-size=${budgetMib}.`;
 }
 
 /** Forces a garbage collection whenever the process approaches `budget` bytes, until it is closed. */

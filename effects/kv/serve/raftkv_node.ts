@@ -43,7 +43,7 @@ import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
 import { kvCommandReader } from "./command_reader.ts";
-import { heapWarning, limitGarbage } from "./garbage_limit.ts";
+import { limitGarbage } from "./garbage_limit.ts";
 import { setStoreAside } from "./set_store_aside.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 import { clientLimitOf, type Closable, type ServerParts, startHttpServer, startRespServer } from "./client_servers.ts";
@@ -222,8 +222,6 @@ async function open(settings: RaftKvSettings, context: NodeContext, opened: Clos
   };
 
   const garbageLimit = track(limitGarbage(memoryBytes));
-  const smallHeap = heapWarning(memoryBytes);
-  if (smallHeap !== null) logger.log("warn", smallHeap);
   if (!host) orThrow(createDataDir(data, "--data"));
   const security = orThrow(clientSecurity(settings, clock, logger));
   const meters = new NodeHistograms();

@@ -66,7 +66,7 @@ function dense(shape: DenseShape, bytes: number): string {
   return denseSource(shape, shape === "nested functions" ? bytes / 16 : bytes);
 }
 
-/** The default is the heap of a container as small as the budget. Only strings need the heap that the manual recommends. */
+/** The default is the heap of a container as small as the budget. */
 function startNode(data: string, [peer, resp]: readonly string[], heapMib: number = BUDGET_MIB / 2) {
   const node = spawnProcess(
     Deno.execPath(),
@@ -122,6 +122,8 @@ releaseTest("extreme requests do not exhaust a node with a budget of 256 MiB, al
   {
     await using node = startNode(data, addresses);
     const { client } = node;
+    // This heap lowers the default limit, but only strings need that.
+    await client.config("SET", "request-max-memory", "64mb");
     await fillStore(client);
     for (const request of extremeRequests().take(Number(Deno.env.get("RAFTFOLD_RUNS") ?? 12))) {
       await assertAnswered(client, request);
@@ -155,4 +157,14 @@ releaseTest("scripts that fill their memory with strings fit the heap and the co
   await assertRejects(() => client.eval(script, 0), Error, "more than 64 MiB of memory");
   await assertRejects(() => client.eval_ro(script, 0), Error, "more than 96 MiB of memory");
   await node.assertFitsContainer();
+});
+
+releaseTest("scripts that fill their memory with strings fit the default heap of a container", async () => {
+  await using node = startNode(tempDirectory(), freeAddresses(2));
+  const { client } = node;
+  await fillStore(client);
+  await assertAnswered(client, ["sort", "list", "alpha", "store", "sorted"]); // fills the caches
+  const script = dense(pick(DENSE_SHAPES), 400_000) + FILL;
+  await assertRejects(() => client.eval(script, 0), Error, "more than 32 MiB of memory");
+  await assertRejects(() => client.eval_ro(script, 0), Error, "more than 32 MiB of memory");
 });

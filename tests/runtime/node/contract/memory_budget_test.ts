@@ -1,7 +1,8 @@
 import { assertEquals, assertLess, assertLessOrEqual, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { Log } from "../../../../core/log.ts";
-import { heapWarning, needsCollection } from "../../../../effects/kv/serve/garbage_limit.ts";
+import { budgetWithinHeap } from "../../../../effects/kv/machine/cluster_limits.ts";
+import { needsCollection } from "../../../../effects/kv/serve/garbage_limit.ts";
 import { memoryShares } from "../../../../effects/runtime/node/contract/memory_budget.ts";
 import { right } from "../../../support/either.ts";
 import { entriesOf } from "../../storage/persists.ts";
@@ -70,13 +71,11 @@ describe("the memory budget", () => {
   });
 });
 
-Deno.test("serve warns of a heap that is half its budget, but not of the one that the manual recommends", () => {
-  const warns = (budgetMib: number, heapMib: number) => heapWarning(budgetMib * 2 ** 20, heapMib * 2 ** 20) !== null;
-  assertEquals([warns(256, 128), warns(1_024, 512)], [true, true]);
-  assertEquals([warns(256, 256), warns(1_024, 1_024), warns(16_384, 4_096), warns(Infinity, 512)], [
-    false,
-    false,
-    false,
-    false,
-  ]);
+Deno.test("a heap that is smaller than the budget lowers it, unless the largest request fits", () => {
+  // Deno reserves 96 MiB of the heap for new objects.
+  const shared = (budgetMib: number, heapMib: number): number =>
+    budgetWithinHeap(budgetMib * 2 ** 20, (heapMib - 96) * 2 ** 20) / 2 ** 20;
+  assertEquals([shared(1_024, 512), shared(Infinity, 512)], [512, 512]);
+  assertEquals([shared(256, 256), shared(1_024, 1_024), shared(16_384, 4_096)], [256, 1_024, 16_384]);
+  assertEquals([shared(Infinity, 2_048), shared(Infinity, Infinity)], [Infinity, Infinity]);
 });
