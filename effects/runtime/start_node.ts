@@ -291,17 +291,21 @@ function checkVersions(
   { appVersion, stateMachine }: { readonly appVersion: number; readonly stateMachine: object },
 ): void {
   if (stored.version <= SUPPORTED_VERSION && stored.appVersion <= appVersion) return;
-  const problem = stored.version > SUPPORTED_VERSION
+  const refusal = "Cannot start: the data directory requires";
+  const managed = managedOf(stateMachine);
+  const gap = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
-  const refusal = `Cannot start: the data directory requires ${problem}.`;
-  if (stored.version > SUPPORTED_VERSION || managedOf(stateMachine) === null) {
-    throw new StartFailure({ type: "Identity", message: `${refusal} Upgrade the node.` });
+  if (stored.version > SUPPORTED_VERSION || managed === null) {
+    throw new StartFailure({ type: "Identity", message: `${refusal} ${gap}. Upgrade the node.` });
   }
-  const message =
-    `${refusal} If that is a version of \`defineMachine\`, the cluster has already switched, so it is too late ` +
-    "for a rollback: start the release that has it. To undo any other release whose new commands were never proposed, " +
-    `give the old code \`appVersion: ${stored.appVersion}\`.`;
+  // A machine with a version refuses the option `appVersion`, and the option cannot undo a switch.
+  const message = managed.versions !== null || stored.lastSwitch !== undefined
+    ? `${refusal} version ${stored.appVersion} of the machine. The cluster has already switched, so it is too late ` +
+      "for a rollback: start the release that has this version."
+    : `${refusal} ${gap}. If that is a version of \`defineMachine\`, it is too late for a rollback: start the release ` +
+      "that has it. To undo any other release whose new commands were never proposed, " +
+      `give the old code \`appVersion: ${stored.appVersion}\`.`;
   throw withCause(new StartFailure({ type: "Identity", message }), new RollbackTooLate(message));
 }
 

@@ -170,7 +170,7 @@ Deno.test("a program that lacks a needed version is refused, and the right one s
     await refused(billing, FIRST_ALONE, /needs the machine without a version.*`previous`/);
     await billing.deploy(FIRST);
     await billing.settle();
-    await refused(billing, PLAIN, /too late for a rollback/);
+    await refused(billing, PLAIN, /too late for a rollback[^`]*$/);
     await refused(billing, raft.defineMachine({ ...RULES, version: 2, initial: FIRST.initial }), /needs version 1 of/);
     await billing.deploy(FIRST, [1]);
     assertEquals(await billing.credits(), Array(3).fill(9_990));
