@@ -3,6 +3,7 @@ import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
 import {
   MIN_PEER_VERSION,
   MIN_RAISED_VERSION,
+  SUPPORTED_VERSION,
   supports,
 } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import type { ClusterMember } from "../../../effects/embedded/mod.ts";
@@ -29,6 +30,7 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
       await t.step("RaftKV", () => shareRaftKv(old));
       await t.step("over TCP", () => shareOverTcp(old));
       await t.step("membership changes", () => changeMembers(old));
+      if (version < SUPPORTED_VERSION) await t.step("the last old member is removed", () => removeOld(old));
       if (!supports(version, "erasure")) await t.step("no erasure", () => refuseErasure(old));
       await t.step("an upgraded member goes back", () => undoUpgrade(old));
       await t.step("a store gains a job", () => gainJob(old));
@@ -85,6 +87,19 @@ async function changeMembers(old: Release): Promise<void> {
     assertLess(cluster.clock.now() - startedAt, 2_000);
     right(await cluster.run(nodes[0].propose(1)));
   }
+}
+
+/** The cluster version then rises, so the peers refuse the removed member if it still runs. */
+async function removeOld(old: Release): Promise<void> {
+  await using cluster = new MixedCluster(old, 1);
+  const [leader] = await startCounters(cluster);
+  const events = leader.events();
+  const refusal = (async (): Promise<string> => {
+    for await (const event of events) if (event.type === "PeerRefused") return event.message;
+    return "";
+  })();
+  right(await cluster.run(leader.changeMembers({ remove: [OLD] })));
+  assertStringIncludes(await cluster.run(refusal), "Node 3 was removed from the cluster");
 }
 
 /** While one member is old, the old release continues with the log and the snapshot that the current code has written. */

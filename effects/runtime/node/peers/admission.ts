@@ -373,7 +373,8 @@ export class PeerAdmission {
       if (profile !== undefined) this.#refusedTokens.set(id, profile.startTokens[0]);
     }
     this.counters.peersRefused++;
-    const message = describeRefusal(refusal, this.#parts.identity.id);
+    const { identity, system } = this.#parts;
+    const message = describeRefusal(refusal, identity.id, isFormerMember(system.cluster, id));
     this.#parts.events.emit({ type: "PeerRefused", peer: id, message });
     return encodeRefusal({ ...refusal, message });
   }

@@ -6,7 +6,8 @@ import { MIN_PEER_VERSION } from "../state/cluster_versions.ts";
 
 const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
 
-export function describeRefusal(refusal: Refusal, ownId: NodeId): string {
+/** `isRemoved` says whether the peer is a former member. */
+export function describeRefusal(refusal: Refusal, ownId: NodeId, isRemoved: boolean = false): string {
   const { node } = refusal;
   switch (refusal.code) {
     case "LostData":
@@ -15,7 +16,10 @@ export function describeRefusal(refusal: Refusal, ownId: NodeId): string {
       return `The data of node ${node} is older than it was: an old copy of its data directory was restored, or ` +
         `its disk lost synced writes. ${REPLACE_PEER_ADVICE}`;
     case "Outdated":
-      return `Node ${node} ${describeGap(refusal.gap)}.`;
+      if (!isRemoved) return `Node ${node} ${describeGap(refusal.gap)}.`;
+      // Removing the last outdated member is what lets the version rise, so its operator rarely wants an upgrade.
+      return `Node ${node} was removed from the cluster, and can be stopped. To be added again, it must support ` +
+        `${refusal.gap.kind} version ${refusal.gap.required}.`;
     case "OtherHistory":
       return `Node ${node} (${describeId(refusal.clusterId)}) and node ${ownId} ` +
         `(${describeId(refusal.ownClusterId)}) ` +
