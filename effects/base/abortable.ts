@@ -53,6 +53,16 @@ export async function withAnySignal<A>(signals: Signals, work: (signal: AbortSig
   }
 }
 
+/** Settles like `work`, or rejects as soon as `signal` aborts. The work itself continues. */
+export function raceWithAbort<A>(work: Promise<A>, signal?: AbortSignal): Promise<A> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal?.reason);
+    if (signal?.aborted) abort();
+    signal?.addEventListener("abort", abort);
+    work.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+  });
+}
+
 /**
  * Wraps a generator so that it ends when one of `signals` aborts or the consumer calls `return`. A plain generator
  * would not process `return` until its pending `await` settles.

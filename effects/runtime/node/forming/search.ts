@@ -11,6 +11,7 @@ import type { Probe, ProbeResult } from "../../../../core/forming/probe.ts";
 import { type Config, type Forming, idle } from "../../../../core/forming/state.ts";
 import { listedFounders } from "../../../../core/forming/search.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
+import { raceWithAbort } from "../../../base/abortable.ts";
 import { type Clock, dateOf, systemClock, wait } from "../../../base/clock/clock.ts";
 import { defaultLogger } from "../../../base/logging/writers.ts";
 import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
@@ -99,7 +100,7 @@ export class Search {
       case "Probe": {
         signal?.throwIfAborted();
         const round = action.type === "Ask" ? this.#ask(action.probes, action.ms) : this.#probe(action.probes);
-        this.#results = await untilAborted(round, signal);
+        this.#results = await raceWithAbort(round, signal); // A slow lookup must not delay a shutdown.
         return { type: "Round", results: this.#results, waitedMs: this.#clock.now() - this.#beganAt };
       }
       case "Wait":
@@ -202,15 +203,6 @@ export class Search {
       answers: describeResults(this.#results),
     });
   }
-}
-
-/** A slow lookup must not delay a shutdown. */
-function untilAborted<A>(work: Promise<A>, signal?: AbortSignal): Promise<A> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal?.reason);
-    signal?.addEventListener("abort", abort);
-    work.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
-  });
 }
 
 function describeResults(results: readonly ProbeResult[]): string {
