@@ -39,8 +39,8 @@ export interface ManagedMachine {
   readonly rows?: HashedRows;
   /** The index of the command that has hung or crashed the earlier processes of this node, or 0. */
   readonly stuckAt?: number;
-  /** Whether the nodes should compare their digests now, as after loading a snapshot. True once for each cause. */
-  wantsComparison?(): boolean;
+  /** Whether a snapshot has replaced a stored state since the last call. */
+  wasReplaced?(): boolean;
   /** Whether another program has written to the state since the last call. */
   wasEdited?(): boolean;
   /**

@@ -136,7 +136,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>, whole
       abandon: (error) => void (store.connection.failure ??= error),
     },
     stuckAt: store.note?.stuckAt,
-    wantsComparison: () => store.wantsComparison(),
+    wasReplaced: () => store.wasReplaced(),
     wasEdited: () => store.wasEdited(),
     scrubber: store,
     marking: null,

@@ -97,7 +97,7 @@ export class MemoryStore implements Store {
     this.#scrubbed = readScrubbed(replacement.database);
   }
 
-  wantsComparison(): boolean {
+  wasReplaced(): boolean {
     return false;
   }
 

@@ -41,7 +41,7 @@ export interface Store extends Scrubber {
   report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
   /** See `ManagedMachine`. */
-  wantsComparison(): boolean;
+  wasReplaced(): boolean;
   wasEdited(): boolean;
   tick(ms: number): void;
   close(): Promise<void>;

@@ -154,11 +154,14 @@ export class Inbound implements DeclaringHandler {
   }
 
   #receiveSnapshot(from: NodeId, message: InstallSnapshot, size: number): Either<string, SnapshotReceiver> {
-    const { integrity, snapshots } = this.#parts;
+    const { cluster, engine: { node }, integrity, snapshots } = this.#parts;
     const { index, term } = message.snapshot;
+    const isRepair = isRepairSnapshot(message);
+    // After a restore, only the backup has a term before the epoch. This node has restored the same one, so it copies no fault.
+    const isOwnBackup = !isRepair && term === node.log.snapshot.term && term < cluster.local.metadata.lineage.epoch;
     return snapshots.incoming.receive(from, { index, term }, size, {
-      isRepair: isRepairSnapshot(message),
-      beforeFinish: () => integrity.check.copying(index),
+      isRepair,
+      beforeFinish: () => isOwnBackup ? Promise.resolve() : integrity.check.copying(index),
     });
   }
 

@@ -1,10 +1,12 @@
 // A machine in SQLite on real files: outcomes, reads, releases, new members and repairs.
 import { assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
+import { spy } from "@std/testing/mock";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
 import { managedOf } from "../../../effects/machine/abilities.ts";
 import * as raft from "../../../effects/mod.ts";
+import { FileStore } from "../../../effects/machine/sqlite/file/file_store.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
@@ -193,6 +195,36 @@ releaseTest("the commands restore a backup, and recover a survivor whose log is 
     await restored.deploy(definition);
     assertEquals([await restored.send([charge(1)]), restored.node(1).status().machine?.version], [[[cents]], 2]);
   }
+});
+
+Deno.test("a restored cluster compares no copies, and its members can outvote an edit at once", async () => {
+  await using cluster = await Cluster.running();
+  await cluster.send([OPEN, FILL]);
+  const file = right(await cluster.node(1).backup());
+  const bytes = new Uint8Array(file.size);
+  for (let at = 0; at < file.size;) at += file.read(bytes.subarray(at), at);
+  file.close();
+  fs.writeFileSync(`${cluster.root}/a.backup`, bytes);
+
+  await using restored = new Cluster();
+  const backup = right(raft.openBackup(raft.systemDisk(cluster.root), "a.backup", raft.systemClock));
+  const members = new Map(IDS.map((id) => [id, `n${id}`]));
+  for (const id of IDS) {
+    const storage = raft.fileStorage(`${restored.root}/${id}/raft`);
+    right(await raft.restoreBackup(backup, storage, { id, members, random: raft.seededRandom(id) })());
+  }
+  backup.close();
+  using digest = spy(FileStore.prototype, "digest");
+  await restored.deploy(scripted());
+  for (let round = 0; round < 10; round++) for (const id of IDS) await restored.send([charge(1)], id);
+  // A regular digest, which is due at every full hour, also checks the indexes.
+  assertEquals(digest.calls.filter(({ args: [checksIndexes] }) => checksIndexes === false), []);
+
+  await restored.close(1);
+  restored.edit(1, EDIT);
+  await restored.deploy(scripted(), [1]);
+  await restored.logged(/^1 warn The state was repaired/);
+  assertEquals(await restored.rows(1, "select cents from accounts where id = 4000"), [[4000]]);
 });
 
 const EDIT = "update accounts set cents = 7 where id = 4000";

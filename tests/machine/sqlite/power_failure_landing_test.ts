@@ -147,7 +147,7 @@ Deno.test("a malformed page enters no snapshot, and the comparison after a resto
     const managed = managedOf(replica.machine)!;
     managed.adopt(replica.machine);
     await replica.machine.restore(ReadableStream.from([chunk]), { index: 35, records: [] });
-    assertEquals(managed.wantsComparison!(), true);
+    assertEquals(managed.wasReplaced!(), true);
     const chunks = path === "snapshot" ? replica.machine.snapshot() : managed.promptSnapshot!()!;
     await assertRejects(
       () => path === "quickDigest" ? managed.quickDigest!()! : Array.fromAsync(chunks),

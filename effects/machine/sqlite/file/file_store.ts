@@ -57,7 +57,7 @@ export class FileStore implements Store {
   #scrubbed: number;
   /** Resolves when the database that a scrub has replaced is closed and deleted. */
   #retiring: Promise<unknown> = Promise.resolve();
-  /** Whether a snapshot has replaced the database, and no comparison was requested since. */
+  /** Whether a snapshot has replaced the database, since the last call of `wasReplaced`. */
   #isNew = false;
   #closing: Promise<void> | null = null;
   readonly #cancelExitNote: () => void;
@@ -131,7 +131,7 @@ export class FileStore implements Store {
     return this.#writer.migrate(migration);
   }
 
-  wantsComparison(): boolean {
+  wasReplaced(): boolean {
     const isNew = this.#isNew;
     this.#isNew = false;
     return isNew;
@@ -246,7 +246,6 @@ export class FileStore implements Store {
     await this.#reopen().sync();
     if (!isRepair) await this.#files.removeReplaced(old);
     else node?.report(`The repair has kept the old database as ${old}. Delete it when you no longer need it`);
-    // Until a copy has matched every voter, it cannot help to outvote an edited replica.
     this.#isNew = true;
   }
 

@@ -113,6 +113,11 @@ export class ReplicaCheck {
     return this.#guard.standing.type === "Suspended";
   }
 
+  /** Whether the state has come from a peer, and has not matched every voter since. */
+  get isCopy(): boolean {
+    return guards.reportOf(this.#guard).isCopy ?? false;
+  }
+
   get awaitsPeers(): boolean {
     return guards.awaitsPeers(this.#guard);
   }

@@ -130,7 +130,7 @@ export class ReplyCheck {
   restored(index: number): void {
     this.#exchange.restored(index);
     // A comparison that is already named then suffices. By the next tick, later entries would need another one.
-    if (this.#hashed.index < index && this.#managed?.wantsComparison?.()) this.#exchange.want(index);
+    if (this.#hashed.index < index && this.#wantsComparison()) this.#exchange.want(index);
     this.#setHolding(false, WRONG_STATE);
   }
 
@@ -157,7 +157,7 @@ export class ReplyCheck {
   }
 
   tick(): void {
-    if (this.#managed?.wantsComparison?.()) this.#exchange.want(this.#parts.applier.index);
+    if (this.#wantsComparison()) this.#exchange.want(this.#parts.applier.index);
     this.#exchange.tick();
     const { applier, check } = this.#parts;
     // The peers hash each index once, so in an idle cluster only this node repeats its digest.
@@ -184,6 +184,11 @@ export class ReplyCheck {
     const mustHold = isContested || (this.#states?.awaitsPeers ?? false);
     this.#setHolding(mustHold && !isWrong, isWrong ? WRONG_STATE : null);
     this.#followLeader();
+  }
+
+  /** Until a copy has matched every voter, it cannot help to outvote an edited replica. */
+  #wantsComparison(): boolean {
+    return (this.#managed?.wasReplaced?.() ?? false) && this.#parts.check.isCopy;
   }
 
   #hashNow(index: number): void {
