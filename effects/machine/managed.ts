@@ -44,10 +44,12 @@ export interface ManagedMachine {
   /** Whether another program has written to the state since the last call. */
   wasEdited?(): boolean;
   /**
-   * A cheaper `snapshot` for a reader that takes every chunk promptly, because the state cannot reuse space meanwhile. Returns
-   * null if the program has replaced `snapshot`.
+   * A cheaper `snapshot` for a reader that takes every chunk promptly, because the state cannot reuse space meanwhile. A
+   * chunk is transient: it is valid only until the next is requested. Returns null if the program has replaced `snapshot`.
    */
   promptSnapshot?(): AsyncIterable<Bytes> | null;
+  /** Whether `restore` accepts transient chunks. A new buffer for each costs more than writing it to a file. */
+  restoresTransientChunks?(): boolean;
   /**
    * A cheaper `digest` with the same result, for a comparison outside the schedule. It leaves the search for some damage to
    * the regular one. Returns null if the program has replaced `digest`.

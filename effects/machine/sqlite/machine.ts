@@ -79,7 +79,11 @@ export function sqliteMachineOf(
   decodeOrThrow({ directory }, { directory: required(PATH) });
   const replica = new SqlReplica(chain, () => directory === IN_MEMORY ? new MemoryStore() : new FileStore(directory));
   const { store } = replica;
-  const whole: WholeState = { digest: () => store.digest(), snapshot: () => store.snapshot() };
+  const whole: WholeState = {
+    digest: () => store.digest(),
+    snapshot: () => store.snapshot(),
+    restore: (chunks, at) => replica.restore(chunks, at),
+  };
   return {
     [ABILITIES]: {
       ...PLAIN_MACHINE,
@@ -95,13 +99,12 @@ export function sqliteMachineOf(
     mayGrow: (command) => replica.mayGrow(command),
     endsBatch: () => store.isTight,
     ...whole,
-    restore: (chunks, at) => replica.restore(chunks, at),
     report: (node, text, options) => report(replica, node, text, options),
   };
 }
 
 /** The methods that have a cheaper form, which the node may use unless the program has replaced them. */
-type WholeState = Required<Pick<StateMachine<unknown, unknown>, "digest" | "snapshot">>;
+type WholeState = Required<Pick<StateMachine<unknown, unknown>, "digest" | "restore" | "snapshot">>;
 
 /** What only the node may call. */
 function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>, whole: WholeState): ManagedMachine {
@@ -113,6 +116,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>, whole
       adopted = wrapper;
     },
     promptSnapshot: () => adopted.snapshot === whole.snapshot ? store.snapshot(true) : null,
+    restoresTransientChunks: () => adopted.restore === whole.restore,
     quickDigest: () => adopted.digest === whole.digest ? store.digest(false) : null,
     maxBatchCommands: Infinity,
     whyUnusable: () =>

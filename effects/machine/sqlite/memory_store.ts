@@ -59,7 +59,7 @@ export class MemoryStore implements Store {
   }
 
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
-    this.#replace(concatBytes(await Array.fromAsync(chunks)));
+    this.#replace(concatBytes(await Array.fromAsync(chunks, (chunk) => new Uint8Array(chunk))));
   }
 
   scrubbed(): number {

@@ -39,6 +39,7 @@ export interface Store extends Scrubber {
   /** Without `checksIndexes`, it gives the same result, but may overlook a damaged index. */
   digest(checksIndexes?: boolean): Promise<string>;
   report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;
+  /** Keeps no chunk after it has requested the next. */
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
   /** See `ManagedMachine`. */
   wasReplaced(): boolean;

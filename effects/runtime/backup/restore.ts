@@ -24,6 +24,7 @@ import { SystemState } from "../node/state/system_state.ts";
 import { readRecords, snapshotContents } from "../node/state/snapshot_contents.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import type { Random } from "../../base/random/random.ts";
+import { storageAbilities } from "../storage/abilities.ts";
 import type { ChunkSource } from "../storage/snapshots/snapshot_format.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../../wire/wire_error.ts";
@@ -162,19 +163,18 @@ export async function writeSnapshot(
   const isWaiting = index === backup.snapshot.index;
   const configuration = isWaiting ? waitingConfiguration(members) : { ...NO_MEMBERS, voters: [...members.keys()] };
   const snapshot: Snapshot = { index, term, configuration, data };
-  const chunks = backup.chunks()[Symbol.asyncIterator]();
-  const system = await readSystemState(chunks);
   // Members restore independently, so the new cluster id is left to the first leader.
   const lineage = { id: null, origin: origin ?? await fingerprint(backup), epoch: 0 };
-  const versions = {
-    version: Math.max(system.cluster.version, FEATURE_VERSIONS.record),
-    appVersion: system.cluster.appVersion,
-  };
-  const { fenceBase, machineVersion } = system.cluster;
-  system.cluster = { ...EMPTY_RECORD, ...versions, lineage, machineVersion, fenceBase };
-  system.setMembers(configuration, { addresses: members });
   const writer = storage.createSnapshot(snapshot);
+  const source: ChunkSource = backup;
+  let versions: WrittenSnapshot["versions"];
   try {
+    const chunks = source.chunks(storageAbilities(storage).acceptsTransientChunks(writer))[Symbol.asyncIterator]();
+    const system = await readSystemState(chunks);
+    const { appVersion, fenceBase, machineVersion, version } = system.cluster;
+    versions = { version: Math.max(version, FEATURE_VERSIONS.record), appVersion };
+    system.cluster = { ...EMPTY_RECORD, ...versions, lineage, machineVersion, fenceBase };
+    system.setMembers(configuration, { addresses: members });
     const contents = snapshotContents(system.records(), remainingChunks(chunks), new AbortController().signal);
     for await (const chunk of contents) writer.write(chunk);
   } catch (error) {

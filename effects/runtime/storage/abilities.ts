@@ -23,6 +23,8 @@ export interface StorageAbilities {
   deleteUninstalled(at: EntryId): void;
   /** Null unless the disk is far behind `writer`. Writing on would then delay the log's fsyncs. */
   backlogOf(writer: SnapshotWriter): Promise<void> | null;
+  /** Whether `writer` is done with a chunk when `write` returns. */
+  acceptsTransientChunks(writer: SnapshotWriter): boolean;
   /** Null if the storage cannot promise to remove compacted entries from its files. */
   readonly eraser: LogEraser | null;
 }
@@ -43,6 +45,7 @@ const PLAIN_STORAGE: StorageAbilities = {
   logHeadroom: () => Infinity,
   deleteUninstalled: () => {},
   backlogOf: () => null,
+  acceptsTransientChunks: () => false,
   eraser: null,
 };
 

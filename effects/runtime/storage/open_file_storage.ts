@@ -49,6 +49,7 @@ export class OpenFileStorage implements OpenStorage {
     logHeadroom: () => this.#parts.log.headroom,
     deleteUninstalled: (at) => this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at)),
     backlogOf: (writer) => writer instanceof FileSnapshotWriter ? writer.backlog : null,
+    acceptsTransientChunks: (writer) => writer instanceof FileSnapshotWriter,
     eraser: {
       closeSegment: () => this.#closeSegment(),
       removeCompacted: () => this.#removeCompacted(),

@@ -133,8 +133,13 @@ Deno.test("a snapshot from the database file has the state at its request, also 
     await replica.machine.restore(ReadableStream.from([value]), { index, records: [] });
     assertEquals(await replica.machine.digest!(), await digest);
   }
-  managed.adopt({ ...donor.machine, snapshot() {}, digest() {} });
-  assertEquals([managed.promptSnapshot!(), managed.quickDigest!()], [null, null]);
+  assertEquals(managed.restoresTransientChunks!(), true);
+  managed.adopt({ ...donor.machine, snapshot() {}, digest() {}, restore() {} });
+  assertEquals([managed.promptSnapshot!(), managed.quickDigest!(), managed.restoresTransientChunks!()], [
+    null,
+    null,
+    false,
+  ]);
 });
 
 Deno.test("a malformed page enters no snapshot, and the comparison after a restore finds one that has", async () => {

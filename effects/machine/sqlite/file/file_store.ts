@@ -180,10 +180,11 @@ export class FileStore implements Store {
     try {
       const size = await Promise.race([measured.promise, result]);
       if (size === undefined) return yield* readChunks(copy);
+      const buffer = new Uint8Array(Math.min(CHUNK_BYTES, size));
       for (let at = 0; at < size; at += CHUNK_BYTES) {
         await nextTurn();
         if (isAborted) await result;
-        const chunk = new Uint8Array(Math.min(CHUNK_BYTES, size - at));
+        const chunk = buffer.subarray(0, size - at);
         writer.readBytes(chunk, at);
         yield chunk;
       }

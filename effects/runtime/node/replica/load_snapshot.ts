@@ -12,8 +12,10 @@ import type { Clock } from "../../../base/clock/clock.ts";
 import { spaceLimitOf } from "../../../base/input/no_space.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
 import { isDiskFull } from "../../storage/health.ts";
+import type { ChunkSource } from "../../storage/snapshots/snapshot_format.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { diskOf } from "../contract/disk_reserve.ts";
+import { managedOf } from "../../../machine/abilities.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
 import { restoreMachine } from "../state/snapshot_contents.ts";
@@ -78,8 +80,10 @@ export async function loadSnapshot<Command, Reply, Query, Answer>(
       yield chunk;
     }
   }
+  const source: ChunkSource = file;
+  const isTransient = managedOf(machine)?.restoresTransientChunks?.() ?? false;
   try {
-    await restoreMachine({ snapshot, chunks: () => counted(file.chunks()) }, machine, system, isRepair);
+    await restoreMachine({ snapshot, chunks: () => counted(source.chunks(isTransient)) }, machine, system, isRepair);
     return { type: "Loaded" };
   } catch (error) {
     if (disk === undefined || !(isDiskFull(error) || spaceLimitOf(error) === "volume")) throw error;

@@ -84,13 +84,15 @@ export class StateWriter<Command, Reply, Query, Answer> {
     try {
       let size = 0;
       let checked = 0;
-      for await (const chunk of this.contents(abilities.machine.managed?.promptSnapshot?.())) {
+      const prompt = abilities.machine.managed?.promptSnapshot?.() ?? null;
+      const needsCopies = prompt !== null && !abilities.storage.acceptsTransientChunks(writer);
+      for await (const chunk of this.contents(prompt)) {
         size += chunk.length;
         if (size - checked >= SPACE_CHECK_BYTES) {
           checked = size;
           this.#checkRoom(chunk.length, checked, need());
         }
-        writer.write(chunk);
+        writer.write(needsCopies ? new Uint8Array(chunk) : chunk);
         // A state in memory may be paused until its snapshot ends, so it does not wait for the disk.
         const backlog = machine.durability === undefined ? null : abilities.storage.backlogOf(writer);
         if (backlog !== null) await backlog;
