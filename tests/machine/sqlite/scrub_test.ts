@@ -59,6 +59,58 @@ Deno.test("a scrub leaves no deleted text, and changes no row, rowid or index", 
   }
 });
 
+/** Its ids are varints of one to nine bytes, and some are negative. Returns the deleted ids. */
+function deleteRandomIds(database: DatabaseSync, random: Random): Set<bigint> {
+  database.exec("PRAGMA page_size = 512");
+  createOwnTables(database);
+  database.exec("create table people (id integer primary key, name)");
+  const deleted = new Set<bigint>();
+  for (let i = 0; i < 1500; i++) {
+    const id = BigInt(Math.ceil(2 ** (62 * random.next()))) * (random.next() < 0.1 ? -1n : 1n);
+    database.prepare("insert or replace into people values (?, zeroblob(100))").run(id);
+    if (random.next() < 0.3) deleted.add(id);
+  }
+  for (const id of deleted) database.prepare("delete from people where id = ?").run(id);
+  return deleted;
+}
+
+/** The keys in the interior pages of a table. */
+function separatorsBelow(image: Uint8Array, page: number): bigint[] {
+  const view = new DataView(image.buffer, image.byteOffset + 512 * (page - 1), 512);
+  if (view.getUint8(0) !== 5) return [];
+  const cells = Array.from({ length: view.getUint16(3) }, (_, i) => view.getUint16(12 + 2 * i));
+  const keyAt = (at: number, length = 1, value = 0n): bigint => {
+    const byte = BigInt(view.getUint8(at));
+    if (length === 9) return BigInt.asIntN(64, 256n * value + byte);
+    return byte < 128n ? 128n * value + byte : keyAt(at + 1, length + 1, 128n * value + byte - 128n);
+  };
+  const children = [...cells, 8].map((at) => view.getUint32(at));
+  return [...cells.map((cell) => keyAt(cell + 4)), ...children.flatMap((child) => separatorsBelow(image, child))];
+}
+
+Deno.test("a scrub leaves no deleted rowid in an interior page, and the table stays usable", () => {
+  for (let seed = 0; seed < times(60, 2); seed++) {
+    using database = new DatabaseSync(":memory:");
+    const deleted = deleteRandomIds(database, seededRandom(seed));
+    const root = Number(database.prepare("select rootpage from sqlite_schema where name = 'people'").get()?.rootpage);
+    const roots = prepareScrub(database, 1);
+    const image = current(database).serialize();
+    const leftovers = () => separatorsBelow(image, root).filter((id) => deleted.has(id));
+    assertGreater(leftovers().length, 10);
+    scrub(image, roots);
+    assertEquals(leftovers(), []);
+
+    using scrubbed = new DatabaseSync(":memory:");
+    current(scrubbed).deserialize(image);
+    const insert = `insert into people select value, zeroblob(200) from json_each('[${[...deleted]}]')`;
+    for (const change of ["select 1", insert, "delete from people where id % 7 > 1"]) {
+      for (const one of [database, scrubbed]) one.exec(change);
+      assertEquals(scrubbed.prepare("PRAGMA integrity_check").get()?.integrity_check, "ok");
+      assertEquals(digestOfDatabase(scrubbed), digestOfDatabase(database));
+    }
+  }
+});
+
 Deno.test("a scrub of damaged pages ends, and fails only with a StateCorruption", () => {
   const random = seededRandom(1);
   using database = churned(random, 512);

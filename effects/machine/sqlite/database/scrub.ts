@@ -1,8 +1,8 @@
-// Removes what a database still has of its deleted rows, in spite of `secure_delete`: their terms in full-text indexes, and the
-// bytes that a row leaves behind when SQLite moves it to another page.
+// Removes what a database still has of its deleted rows, in spite of `secure_delete`: their terms in full-text indexes, their
+// rowids in interior pages, and the bytes that a row leaves behind when SQLite moves it to another page.
 //
-// `VACUUM` would do the second, but it can change rowids, and Deno refuses it to a program without all permissions. So this
-// zeroes the unused bytes of a closed copy, by https://sqlite.org/fileformat2.html. It never moves or changes a used byte.
+// `VACUUM` would remove the last two, but it can change rowids, and Deno refuses it to a program without all permissions. So this
+// zeroes the unused bytes of a closed copy, by https://sqlite.org/fileformat2.html. It never moves or changes a row.
 import { Buffer } from "node:buffer";
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
@@ -18,6 +18,7 @@ export interface Pages {
 }
 
 const FILE_HEADER_BYTES = 100;
+const MAX_VARINT_BYTES = 9;
 
 /** The first byte of a b-tree page. */
 const INDEX_INTERIOR = 2;
@@ -39,7 +40,7 @@ export function prepareScrub(database: DatabaseSync, erasure: number): readonly 
 /** Throws a `StateCorruption` if a page is malformed. The pages are then unusable. */
 export function zeroUnusedBytes(pages: Pages, roots: readonly number[]): void {
   const scrubber = new PageScrubber(pages);
-  for (const root of roots) scrubber.scrubTree(root);
+  scrubber.scrubTrees(roots);
   scrubber.scrubFreePages();
 }
 
@@ -61,6 +62,11 @@ class PageScrubber {
   #number = 0;
   /** By page number. A page with two uses would be damaged by the second. */
   readonly #isVisited: Uint8Array;
+  /**
+   * By page number: the file offset of the *separator* that follows the page's rowids, or 0. A separator is the key of a cell
+   * in an interior page of a table.
+   */
+  readonly #separatorAt: Float64Array;
   /** The offset of the next varint. */
   #at = 0;
 
@@ -75,12 +81,17 @@ class PageScrubber {
     this.#clean = new Uint8Array(size);
     this.#view = new DataView(this.#page.buffer);
     this.#isVisited = new Uint8Array(header.getUint32(28) + 1);
+    this.#separatorAt = new Float64Array(this.#isVisited.length);
   }
 
-  scrubTree(root: number): void {
-    const pending = [root];
-    for (let number = pending.pop(); number !== undefined; number = pending.pop()) {
-      for (const overflow of this.#scrubTreePage(number, pending)) this.#scrubOverflow(overflow);
+  /** Reads each level in the order of the file, because random reads are many times slower once it exceeds the page cache. */
+  scrubTrees(roots: readonly number[]): void {
+    for (let level = roots; level.length > 0;) {
+      const next: number[] = [];
+      for (const number of Uint32Array.from(level).sort()) {
+        for (const overflow of this.#scrubTreePage(number, next)) this.#scrubOverflow(overflow);
+      }
+      level = next;
     }
   }
 
@@ -112,14 +123,19 @@ class PageScrubber {
     const pointersEnd = pointers + 2 * view.getUint16(header + 3);
     const contentStart = view.getUint16(header + 5) || 1 << 16;
     this.#keep(0, pointersEnd);
-    if (isInterior) pending.push(view.getUint32(header + 8));
+    const addChild = (at: number, separatorAt: number): void => {
+      const child = view.getUint32(at);
+      pending.push(child);
+      if (type === TABLE_INTERIOR) this.#separatorAt[child] = separatorAt;
+    };
+    if (isInterior) addChild(header + 8, this.#separatorAt[number]);
 
     const overflows: Overflow[] = [];
     let counted = view.getUint8(header + 7); // free fragments of up to three bytes
     for (let pointer = pointers; pointer < pointersEnd; pointer += 2) {
       const cell = view.getUint16(pointer);
       this.#require(cell >= contentStart && cell + 4 <= this.#usable);
-      if (isInterior) pending.push(view.getUint32(cell));
+      if (isInterior) addChild(cell, (number - 1) * this.#page.length + cell + 4);
       const size = Math.max(4, this.#endOfCell(type, isInterior ? cell + 4 : cell, overflows) - cell);
       this.#keep(cell, size);
       counted += size;
@@ -135,7 +151,28 @@ class PageScrubber {
     // Every byte is accounted for, so no cell is larger than it was measured.
     this.#require(counted === this.#usable - contentStart);
     this.#store();
+    if (type === TABLE_LEAF && pointersEnd > pointers) this.#scrubSeparator(view.getUint16(pointersEnd - 2));
     return overflows;
+  }
+
+  /**
+   * A separator keeps the rowid that was its leaf's last, even after that row is deleted. It may have any value from the
+   * leaf's last rowid up to its own, so this lowers it, and keeps its length.
+   */
+  #scrubSeparator(lastCell: number): void {
+    const at = this.#separatorAt[this.#number];
+    if (at === 0) return;
+    this.#at = lastCell;
+    this.#varint(); // the size of the row
+    const rowid = readVarint(this.#page.subarray(this.#at)).value;
+    const bytes = new Uint8Array(Math.min(MAX_VARINT_BYTES, this.#page.length - at % this.#page.length));
+    this.#pages.read(bytes, at);
+    const { length, value } = readVarint(bytes);
+    this.#require(rowid <= value);
+    // A negative rowid needs all nine bytes.
+    if (rowid < value) {
+      this.#pages.write(encodeVarint(rowid < 0n && length < MAX_VARINT_BYTES ? 0n : rowid, length), at);
+    }
   }
 
   /** `start` is past the cell's pointer to a child. */
@@ -164,13 +201,13 @@ class PageScrubber {
     }
   }
 
-  /** Only a rowid can be too large for a number, and its value is not needed. */
+  /** Faster than `readVarint`, but inexact for a large rowid. */
   #varint(): number {
     let value = 0;
     for (let length = 1;; length++) {
       const byte = this.#page[this.#at++];
       value = 128 * value + (byte & 0x7f);
-      if (byte < 0x80 || length === 9) return value;
+      if (byte < 0x80 || length === MAX_VARINT_BYTES) return value;
     }
   }
 
@@ -197,4 +234,27 @@ class PageScrubber {
   #require(isWellFormed: boolean): void {
     if (!isWellFormed) throw corruption(`page ${this.#number} is malformed`);
   }
+}
+
+/** Each byte has seven bits, and a flag for whether another follows. The ninth has eight bits. */
+function readVarint(bytes: Bytes): { readonly value: bigint; readonly length: number } {
+  let value = 0n;
+  for (let length = 1;; length++) {
+    const byte = bytes[length - 1] ?? 0;
+    if (length === MAX_VARINT_BYTES) return { value: BigInt.asIntN(64, value << 8n | BigInt(byte)), length };
+    value = value << 7n | BigInt(byte & 0x7f);
+    if (byte < 0x80) return { value, length };
+  }
+}
+
+/** Pads `value` with leading zeros to `length` bytes. */
+function encodeVarint(value: bigint, length: number): Bytes {
+  const bytes = new Uint8Array(length);
+  let rest = BigInt.asUintN(64, value);
+  for (let at = length - 1; at >= 0; at--) {
+    const bits = at === MAX_VARINT_BYTES - 1 ? 8 : 7;
+    bytes[at] = Number(BigInt.asUintN(bits, rest)) | (at < length - 1 ? 0x80 : 0);
+    rest >>= BigInt(bits);
+  }
+  return bytes;
 }

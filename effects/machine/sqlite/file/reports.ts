@@ -3,7 +3,7 @@
 // SQLite reuses the WAL only at a moment without readers, which reports that overlap never leave. So a long WAL begins a *reset*:
 // it waits for the reads in progress, and then empties the WAL. A report that arrives meanwhile runs at once, because the
 // reset may take hours. If it is still running at the end of that wait, it is stopped, and runs again on the later state.
-import { withAnySignal } from "../../../base/abortable.ts";
+import { raceWithAbort, withAnySignal } from "../../../base/abortable.ts";
 import { type SqlRow, toBound } from "../sql/values.ts";
 import type { Report } from "../store.ts";
 import type { Readers } from "./readers.ts";
@@ -117,13 +117,4 @@ export class Reports {
     });
     return { signal: stop.signal, done };
   }
-}
-
-function raceWithAbort<A>(work: Promise<A>, signal: AbortSignal): Promise<A> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
 }
