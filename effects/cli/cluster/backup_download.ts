@@ -9,6 +9,7 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import { attemptNow, Problem } from "../../base/problem.ts";
 import { openBackupFile } from "../../runtime/backup/backup_file.ts";
 import { verifyChunks } from "../../runtime/storage/snapshots/snapshot_format.ts";
+import { Writer } from "../../wire/writer.ts";
 import { Failure } from "../exit_code.ts";
 
 /** The download fails after this long without data. */
@@ -16,6 +17,9 @@ const IDLE_TIMEOUT_MS = 60_000;
 
 /** The file is synced in steps, because one large fsync would delay those of a node on the same disk. */
 const SYNC_BYTES = 16 << 20;
+
+/** The network delivers small chunks, and a write for each would double the file system's work. */
+const WRITE_BYTES = 1 << 19;
 
 export interface Download {
   readonly body: ReadableStream<Bytes>;
@@ -126,6 +130,7 @@ async function withWriteErrors<A>(path: string, work: () => A | Promise<A>): Pro
 
 async function copy({ body, size }: Download, file: DiskFile, clock: Clock, progress: ReportProgress): Promise<void> {
   const reader = body.getReader();
+  const unwritten = new Writer(2 * WRITE_BYTES);
   let received = 0;
   try {
     while (true) {
@@ -137,10 +142,15 @@ async function copy({ body, size }: Download, file: DiskFile, clock: Clock, prog
         );
       }
       if (chunk === "Broken") throw new Failure(`The connection broke after ${received} of ${size} bytes.`);
-      file.write(chunk, received);
-      if (received % SYNC_BYTES + chunk.length >= SYNC_BYTES) await file.sync();
       received += chunk.length;
       if (received > size) throw new Failure(`Received more than the announced ${size} bytes.`);
+      unwritten.raw(chunk);
+      if (unwritten.length >= WRITE_BYTES || received === size) {
+        const at = received - unwritten.length;
+        file.write(unwritten.view(), at);
+        if (at % SYNC_BYTES + unwritten.length >= SYNC_BYTES) await file.sync();
+        unwritten.reset();
+      }
       await progress(received);
     }
     if (received < size) throw new Failure(`Received only ${received} of ${size} bytes.`);
