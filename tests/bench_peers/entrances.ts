@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import type * as HostFile from "../../effects/host/file/mod.ts";
 import type * as Host from "../../effects/host/mod.ts";
 import type * as Kv from "../../effects/kv/mod.ts";
+import type * as Sqlite from "../../effects/machine/sqlite/mod.ts";
 import type * as Client from "../../effects/runtime/client/mod.ts";
 import { RespClient } from "../../effects/testing/processes/resp_client.ts";
 import type * as Root from "../../mod.ts";
@@ -16,6 +17,8 @@ interface Place {
   readonly directory: string;
   /** The cluster uses the next four ports. */
   readonly port: number;
+  /** Whether each node of `startNode` writes an archive. */
+  readonly archives: boolean;
 }
 
 /** Sets a key through the leader. Rejects if that fails. */
@@ -40,7 +43,7 @@ const addressOf = ({ port }: Place, id: number) => `127.0.0.1:${port + id}`;
 
 async function startLeader<Command, Reply, Query, Answer>(
   place: Place,
-  machineOf: (raft: typeof Root) => Root.StateMachine<Command, Reply, Query, Answer>,
+  machineOf: (raft: typeof Root, id: number) => Root.StateMachine<Command, Reply, Query, Answer>,
 ) {
   const raft = await load<typeof Root>(place, "mod.ts");
   const [first] = await Promise.all(IDS.map((id) =>
@@ -49,8 +52,9 @@ async function startLeader<Command, Reply, Query, Answer>(
       cluster: Object.fromEntries(IDS.map((member) => [member, addressOf(place, member)])),
       transport: raft.tcpTransport({ listen: addressOf(place, id) }),
       storage: raft.fileStorage(`${place.directory}/${id}`),
-      stateMachine: machineOf(raft),
+      stateMachine: machineOf(raft, id),
       logger: raft.silentLogger,
+      ...place.archives && { archive: { directory: place.directory } },
     })
   ));
   right(await first.barrier(PATIENT));
@@ -85,6 +89,20 @@ export const ENTRANCES: Record<string, (place: Place) => Promise<Write>> = {
 
   async stateMachineOf(place) {
     const node = await startLeader(place, (raft) => raft.stateMachineOf(MACHINE));
+    return async (key, value) => right(await node.propose([key, value]));
+  },
+
+  async sqlite(place) {
+    const { defineSqliteMachine, sqliteMachineOf } = await load<typeof Sqlite>(place, "effects/machine/sqlite/mod.ts");
+    const node = await startLeader(place, (raft, id) => {
+      const definition = defineSqliteMachine({
+        version: 1,
+        migration: "create table pairs (key text primary key, value text not null) strict",
+        commandCodec: codecOf(raft).command,
+        apply: (db, [key, value]) => void db.run("insert or replace into pairs values (?, ?)", key, value),
+      });
+      return sqliteMachineOf(definition, `${place.directory}/sqlite-${id}`);
+    });
     return async (key, value) => right(await node.propose([key, value]));
   },
 

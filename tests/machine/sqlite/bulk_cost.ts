@@ -220,12 +220,18 @@ async function measureAll(backup: string): Promise<void> {
     await processes.stop(4, "SIGKILL");
     const copy = findDatabase(`${scratch}/4/sqlite`);
     await run(["sqlite3", copy, "pragma journal_mode = delete"]);
-    const began = performance.now();
-    const cpu = await run(["sqlite3", copy, INDEX]);
-    console.log(
-      "sqlite3 builds the index",
-      JSON.stringify({ seconds: Math.round(performance.now() - began) / 1_000, cpu: +cpu.toFixed(1) }),
-    );
+    // The three nodes share this machine's cores, so their pause compares with three builds at once.
+    for (const count of [1, 3]) {
+      const files = Array.from({ length: count }, (_, i) => `${copy}.${i}`);
+      for (const file of files) fs.copyFileSync(copy, file);
+      await run(["sync"]);
+      const [began, before] = [performance.now(), cpuOf(Deno.pid, "children")];
+      await Promise.all(files.map((file) => run(["sqlite3", file, INDEX])));
+      const figures = [(performance.now() - began) / 1_000, (cpuOf(Deno.pid, "children") - before) / count];
+      const [seconds, cpuOfEach] = figures.map((figure) => +figure.toFixed(1));
+      console.log(`sqlite3 builds the index in ${count} files`, JSON.stringify({ seconds, cpuOfEach }));
+      for (const file of files) fs.rmSync(file);
+    }
     fs.rmSync(`${scratch}/4`, { recursive: true });
 
     // Each node has finished its trial before the next one restarts. The last is a follower, so no transfer counts as an election.
