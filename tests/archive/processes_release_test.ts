@@ -13,7 +13,7 @@ import { scripted } from "../machine/sqlite/scripted.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { RELEASE, releaseTest, testsIf } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
-import { hasRuntime } from "./runtimes.ts";
+import { hasRuntime, succeeds } from "./runtimes.ts";
 
 const IDS = [1, 2, 3];
 
@@ -64,15 +64,58 @@ async function metric(processes: Processes, name: string): Promise<number> {
 
 const WORKER = fileURLToPath(new URL("../../effects/machine/sqlite/file/machine_worker.ts", import.meta.url));
 
+/** Returns a directory with `member.js`. */
+async function bundledMember(): Promise<string> {
+  const cwd = tempDirectory();
+  for (const [source, output] of [[MEMBER, "member.js"], [WORKER, "machine_worker.js"]]) {
+    await succeed(cwd, Deno.execPath(), "bundle", CONFIG, "--platform=deno", `--output=${output}`, source);
+  }
+  fs.writeFileSync(`${cwd}/package.json`, '{ "type": "module" }');
+  return cwd;
+}
+
+const canTrace = await succeeds("strace", "-o", "/dev/null", "true");
+
 for (const [name, command] of Object.entries({ Deno: [Deno.execPath(), "run", "-A"], Node: ["node"], Bun: ["bun"] })) {
   const canRun = process.platform !== "win32" && await hasRuntime(name);
-  testsIf(canRun, RELEASE)(`in ${name}, writes continue while a call to the archive's volume hangs`, async () => {
-    const cwd = tempDirectory();
+  testsIf(canRun && canTrace, RELEASE)(`in ${name}, the event loop makes no system call for the archive`, async () => {
+    const cwd = await bundledMember();
     const directory = tempDirectory();
-    for (const [source, output] of [[MEMBER, "member.js"], [WORKER, "machine_worker.js"]]) {
-      await succeed(cwd, Deno.execPath(), "bundle", CONFIG, "--platform=deno", `--output=${output}`, source);
+    // With -D, the node itself is the child. With -y, a line names the file of each descriptor.
+    const strace = [
+      "strace",
+      "-D",
+      "-f",
+      "-y",
+      "-s0",
+      "--seccomp-bpf",
+      "--trace=%file,%desc",
+      "-A",
+      "-o",
+      `${cwd}/calls`,
+    ];
+    await using processes = new Processes(cwd, () => [...strace, ...command, `${cwd}/member.js`]);
+    processes.archive = { directory };
+    const files = () => fs.readdirSync(directory, { recursive: true, encoding: "utf8" });
+    const mainThreads: number[] = [];
+    // The upkeep after the second start merges the spans of the first.
+    for (const suffix of [".recent", ".entries"]) {
+      await processes.start(1, [LEDGER], { founders: { 1: processes.addresses[1].peer } });
+      mainThreads.push(processes.children.get(1)!.pid);
+      await processes.until(suffix, async () => {
+        await processes.send([]);
+        return files().some((file) => file.endsWith(suffix)) && files().length > (suffix === ".recent" ? 5 : 0);
+      });
+      await processes.stop(1, "SIGTERM");
     }
-    fs.writeFileSync(`${cwd}/package.json`, '{ "type": "module" }');
+    const calls = fs.readFileSync(`${cwd}/calls`, "utf8").split("\n").filter((line) => line.includes(`${directory}/`));
+    assertLess(30, calls.length);
+    assertEquals(calls.filter((line) => mainThreads.includes(parseInt(line))).slice(0, 5), []);
+  });
+
+  testsIf(canRun, RELEASE)(`in ${name}, writes continue while a call to the archive's volume hangs`, async () => {
+    const cwd = await bundledMember();
+    const directory = tempDirectory();
     await using processes = new Processes(cwd, () => [...command, `${cwd}/member.js`]);
     processes.archive = { directory };
     await Promise.all(IDS.map((id) => processes.start(id, [LEDGER])));

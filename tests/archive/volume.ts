@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import { dirname, join, relative } from "node:path";
 import type { Random } from "../../effects/base/random/random.ts";
+import { WorkerFiles } from "../../effects/runtime/archive/worker_files.ts";
 import { tempDirectory } from "../support/directory.ts";
 
 const NAMES = ["mkdir", "open", "readdir", "rename", "rm", "stat"] as const;
@@ -21,6 +22,7 @@ export class TestVolume implements Disposable {
   /** The number of calls that have begun, and not ended. */
   inFlight = 0;
   readonly #original = Object.fromEntries(NAMES.map((name) => [name, fs.promises[name]]));
+  readonly #workerCalls = { open: WorkerFiles.prototype.open, readdir: WorkerFiles.prototype.readdir };
   readonly #inodes = new Map<string, Inode>();
   /** The files that a rename has named since the last sync of their directory. */
   readonly #unsyncedNames = new Set<string>();
@@ -46,6 +48,7 @@ export class TestVolume implements Disposable {
           : Reflect.apply(this.#original[name], fs.promises, [path, ...rest]);
       Reflect.set(fs.promises, name, replacement);
     }
+    Object.assign(WorkerFiles.prototype, { open: fs.promises.open, readdir: fs.promises.readdir });
   }
 
   /** Makes the calls that write fail with this code. */
@@ -84,6 +87,7 @@ export class TestVolume implements Disposable {
 
   [Symbol.dispose](): void {
     Object.assign(fs.promises, this.#original);
+    Object.assign(WorkerFiles.prototype, this.#workerCalls);
   }
 
   async #call<A>(name: string, path: string, work: () => A): Promise<A> {

@@ -48,6 +48,7 @@ import {
   writeRun,
 } from "./format.ts";
 import { ensureFolder, publish, readFrames, UnreadableSpan } from "./volume.ts";
+import { WorkerFiles } from "./worker_files.ts";
 
 const DEFAULT_KEEP_DAYS = 30;
 
@@ -141,6 +142,7 @@ export class Archiver<Command, Reply, Query, Answer> {
   readonly #closed = new AbortController();
   readonly #state: StateWriter<Command, Reply, Query, Answer>;
   readonly #backlog: Backlog;
+  readonly #files = new WorkerFiles();
   /** Writes the recent entries. */
   readonly #writing: Task;
   /** Deletes, merges, and writes bases. */
@@ -276,6 +278,7 @@ export class Archiver<Command, Reply, Query, Answer> {
     };
     await this.#briefly(finish());
     this.#closed.abort();
+    this.#files.close();
     this.#cancelTimer?.();
     this.#abandonCapture();
     if (this.#reach >= this.#released || this.#folder === null) return;
@@ -292,7 +295,7 @@ export class Archiver<Command, Reply, Query, Answer> {
     const expiry = days === Infinity ? "which never expires" : `for about ${days + Math.min(1, days)} days`;
     const places = [`the archive ${this.#folder ?? this.#directory}, ${expiry}`];
     // A further call would only hang too.
-    const names = this.#problem === null && await this.#briefly(fs.promises.readdir(this.#directory).catch(() => {}));
+    const names = this.#problem === null && await this.#briefly(this.#files.readdir(this.#directory).catch(() => {}));
     if (!names) return [...places, `any old epoch in ${this.#directory}, which cannot be listed now`];
     const others = names.filter((name) => name !== own && clusterIdIn(name) !== null).sort();
     const describe = (name: string): string =>
@@ -358,8 +361,8 @@ export class Archiver<Command, Reply, Query, Answer> {
   /** Continues where the files of any node end. */
   #open(folder: string): Promise<void> {
     const open = async (): Promise<void> => {
-      await ensureFolder(folder);
-      const listing = listingOf(await fs.promises.readdir(folder));
+      await ensureFolder(folder, this.#files);
+      const listing = listingOf(await this.#files.readdir(folder));
       if (reachOf(listing) >= this.#foreignReach) throw new Problem(describeOtherHistory(folder));
       this.#foreignReach = Infinity;
       const base = listing.bases.at(-1);
@@ -470,7 +473,7 @@ export class Archiver<Command, Reply, Query, Answer> {
       if (marks.length > 0) writeRun(writer, { entries: [], rows: [], replies: [], marks, abandoned: [] });
       yield writer.view();
     }
-    const bytes = await publish(join(folder, spanName(span)), this.#partPath(folder, "recent"), pieces());
+    const bytes = await publish(join(folder, spanName(span)), this.#partPath(folder, "recent"), pieces(), this.#files);
     this.#bytesSinceBase += bytes;
     this.#unmergedBytes += bytes;
   }
@@ -518,7 +521,7 @@ export class Archiver<Command, Reply, Query, Answer> {
   async #deleteExpired(folder: string): Promise<Listing> {
     const { logger, time } = this.#parts;
     const reach = this.#reach;
-    const names = await fs.promises.readdir(folder);
+    const names = await this.#files.readdir(folder);
     const listing = listingOf(names);
     if (reachOf(listing) < reach) {
       logger.log("warn", "Files of the archive were deleted, so it continues with a new base", { folder });
@@ -559,11 +562,12 @@ export class Archiver<Command, Reply, Query, Answer> {
   async #merge(folder: string, group: readonly Span[]): Promise<void> {
     const span = { ...group[0], last: group[group.length - 1].last, isMerged: true };
     const upkeep = this.#upkeep;
+    const files = this.#files;
     const { signal } = this.#closed;
     async function* pieces(): AsyncGenerator<Bytes, void> {
       yield headerOf(folder, span);
       for (const source of group) {
-        for await (const { frame } of readFrames(folder, source)) {
+        for await (const { frame } of readFrames(folder, source, files)) {
           signal.throwIfAborted();
           upkeep.progressed();
           yield frame;
@@ -571,7 +575,7 @@ export class Archiver<Command, Reply, Query, Answer> {
       }
     }
     try {
-      await publish(join(folder, spanName(span)), this.#partPath(folder, "upkeep"), pieces());
+      await publish(join(folder, spanName(span)), this.#partPath(folder, "upkeep"), pieces(), files);
     } catch (error) {
       if (!(error instanceof UnreadableSpan)) throw error;
       this.#parts.logger.log("error", "A file of the archive is damaged", { error: error.message });
@@ -620,7 +624,12 @@ export class Archiver<Command, Reply, Query, Answer> {
       await this.#upkeep.elsewhere(this.#entriesBefore(capture));
       const bytesBefore = this.#bytesSinceBase;
       const pieces = backupBytes(capture.snapshot, this.#chunksOf(capture));
-      const bytes = await publish(join(folder, baseName(base, identity.id)), this.#partPath(folder, "upkeep"), pieces);
+      const bytes = await publish(
+        join(folder, baseName(base, identity.id)),
+        this.#partPath(folder, "upkeep"),
+        pieces,
+        this.#files,
+      );
       this.#base = { ...base, bytes };
       this.#bytesSinceBase -= bytesBefore;
       this.#updateReach();

@@ -1,8 +1,7 @@
 // Writes and reads the files of an archive. Every call is asynchronous, unlike those of a `Disk`, so that a volume which hangs
-// cannot block a node.
+// cannot block a node. A node must also pass its `WorkerFiles` as `files`.
 import * as E from "fp-ts/lib/Either.js";
 import fs from "node:fs";
-import type { FileHandle } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import process from "node:process";
 import type { Span } from "../../../core/archive/plan.ts";
@@ -21,12 +20,13 @@ import {
   MAX_RUN_BYTES,
   type Run,
 } from "./format.ts";
+import type { FileOpener, VolumeFile } from "./worker_files.ts";
 
 /** A file is synced in steps, because one large fsync could delay those of the Raft log. */
 const SYNC_BYTES = 16 << 20;
 
 /** Creates a private folder, but not its parent, so that a volume which is not mounted is noticed. */
-export async function ensureFolder(folder: string): Promise<void> {
+export async function ensureFolder(folder: string, files: FileOpener): Promise<void> {
   try {
     await fs.promises.mkdir(folder, { mode: 0o700 });
   } catch (error) {
@@ -34,7 +34,7 @@ export async function ensureFolder(folder: string): Promise<void> {
     throw error;
   }
   if (process.platform === "win32") restrictOnWindows(folder);
-  await syncDirectory(dirname(folder));
+  await syncDirectory(dirname(folder), files);
 }
 
 /**
@@ -45,10 +45,11 @@ export async function publish(
   path: string,
   part: string,
   pieces: AsyncIterable<Bytes> | Iterable<Bytes>,
+  files: FileOpener = fs.promises,
 ): Promise<number> {
   let size = 0;
   try {
-    const file = await fs.promises.open(part, "w", 0o600);
+    const file = await files.open(part, "w", 0o600);
     try {
       let synced = 0;
       for await (const piece of pieces) {
@@ -61,7 +62,7 @@ export async function publish(
         synced = size;
       }
       await file.sync();
-      flushDriveCache(file.fd);
+      if (file.fd !== undefined) flushDriveCache(file.fd);
     } finally {
       await file.close();
     }
@@ -70,14 +71,14 @@ export async function publish(
     await fs.promises.rm(part, { force: true }).catch(() => {}); // The first error says more.
     throw error;
   }
-  await syncDirectory(dirname(path));
+  await syncDirectory(dirname(path), files);
   return size;
 }
 
 /** Windows has no such call, and relies on the journal of NTFS. */
-async function syncDirectory(path: string): Promise<void> {
+async function syncDirectory(path: string, files: FileOpener): Promise<void> {
   if (process.platform === "win32") return;
-  const directory = await fs.promises.open(path, "r");
+  const directory = await files.open(path, "r");
   await directory.sync().finally(() => directory.close());
 }
 
@@ -101,9 +102,10 @@ export async function* readSpan(folder: string, span: Span): AsyncGenerator<Run,
 export async function* readFrames(
   folder: string,
   span: Span,
+  files: FileOpener = fs.promises,
 ): AsyncGenerator<{ readonly frame: Bytes; readonly at: number; readonly first: number }, void> {
   const path = join(folder, span.name);
-  const file = await fs.promises.open(path, "r");
+  const file = await files.open(path, "r");
   let at = 0;
   const unreadable = (why: string): UnreadableSpan => new UnreadableSpan(span, path, at, why);
   try {
@@ -132,7 +134,7 @@ export async function* readFrames(
   }
 }
 
-async function readAt(file: FileHandle, at: number, length: number): Promise<Bytes> {
+async function readAt(file: VolumeFile, at: number, length: number): Promise<Bytes> {
   const bytes = new Uint8Array(length);
   let filled = 0;
   while (filled < length) {
