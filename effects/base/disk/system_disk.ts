@@ -74,8 +74,6 @@ class SystemFile implements DiskFile {
   readonly #path: string;
   /** Returns the paths at which the next start would look for this file. */
   readonly #names: () => readonly string[];
-  /** The result of the last `fstat`. It saves a system call in the check that precedes each batch of writes. */
-  #inode: fs.BigIntStats | undefined;
 
   constructor(path: string, flags: number, names: () => readonly string[]) {
     this.#path = path;
@@ -135,16 +133,14 @@ class SystemFile implements DiskFile {
     attempt(this.#path, () => fs.ftruncateSync(this.#file, size));
   }
 
-  [IS_UNLINKED](): boolean {
-    return this.#names().every((name) => this.#isGoneFrom(name));
+  [IS_UNLINKED](isQuick = false): boolean {
+    return this.#names().every((name) => !(isQuick && fs.existsSync(name)) && this.#isGoneFrom(name));
   }
 
   #isGoneFrom(name: string): boolean {
     try {
       const named = fs.statSync(name, { bigint: true });
-      if (this.#inode !== undefined && isSameInode(this.#inode, named)) return false;
       const own = fs.fstatSync(this.#file, { bigint: true });
-      this.#inode = own;
       if (isSameInode(own, named)) return false;
       // Some file systems renumber inodes. The file then still has a link and the same times, which no copy has.
       return own.nlink === 0n || own.ctimeNs !== named.ctimeNs || own.birthtimeNs !== named.birthtimeNs;

@@ -45,6 +45,6 @@ function heldFile(file: DiskFile, failIfDisplaced: () => void): DiskFile {
       file.truncate(size);
     },
     close: () => file.close(),
-    ...{ [IS_UNLINKED]: () => isUnlinked(file) },
+    ...{ [IS_UNLINKED]: (isQuick: boolean) => isUnlinked(file, isQuick) },
   };
 }

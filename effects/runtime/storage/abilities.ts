@@ -7,8 +7,8 @@ import type { OpenStorage, SnapshotWriter, Storage } from "./storage.ts";
 /** Those of an open storage. */
 export interface StorageAbilities {
   readonly of: "storage";
-  /** Whether the next start is known not to find the log. */
-  isUnlinked(): boolean;
+  /** Whether the next start is known not to find the log. With `isQuick`, a copy in its place passes. */
+  isUnlinked(isQuick?: boolean): boolean;
   /**
    * The names of the deleted files that the next start would need. Throws a `StorageFailure` if another process has written
    * to the log.

@@ -44,7 +44,7 @@ const KEPT = /^(log|snapshot|received)-[\d-]+\.(seg|snap|snapshot)\.|^replaced-[
 export class OpenFileStorage implements OpenStorage {
   readonly [ABILITIES]: StorageAbilities = {
     of: "storage",
-    isUnlinked: () => this.#parts.segments.isUnlinked,
+    isUnlinked: (isQuick) => this.#parts.segments.isUnlinked(isQuick),
     missingFiles: () => this.#missingFiles(),
     logHeadroom: () => this.#parts.log.headroom,
     deleteUninstalled: (at) => this.#attempt(() => this.#parts.snapshots.deleteUninstalled(at)),
@@ -136,7 +136,7 @@ export class OpenFileStorage implements OpenStorage {
 
   openSnapshot(at: EntryId): Option<SnapshotFile> {
     // A failure would stop the node, whose memory may hold the last copy of the state.
-    return this.#attempt(() => this.#parts.segments.isUnlinked ? O.none : this.#parts.snapshots.open(at));
+    return this.#attempt(() => this.#parts.segments.isUnlinked() ? O.none : this.#parts.snapshots.open(at));
   }
 
   keepSnapshots(kept: readonly EntryId[]): void {
@@ -176,7 +176,7 @@ export class OpenFileStorage implements OpenStorage {
   async #removeCompacted(): Promise<void> {
     const { folder, log, segments } = this.#parts;
     do {
-      if (segments.isUnlinked) throw misuse("Cannot delete the old log: the data directory was deleted or moved.");
+      if (segments.isUnlinked()) throw misuse("Cannot delete the old log: the data directory was deleted or moved.");
       await this.sync();
     } while (log.hasObsoleteSegment);
     this.#attempt(() => folder.sync());
@@ -184,7 +184,7 @@ export class OpenFileStorage implements OpenStorage {
 
   #missingFiles(): readonly string[] {
     const { folder, segments, snapshots } = this.#parts;
-    if (segments.isUnlinked) return []; // the whole directory is gone, so no file can be replaced
+    if (segments.isUnlinked()) return []; // the whole directory is gone, so no file can be replaced
     this.#attempt(() => segments.checkSoleWriter());
     const needed = [...segments.closedNames, snapshots.newestName].filter((name) => name !== undefined);
     const names = needed.length === 0 ? null : folder.tryToList();

@@ -51,7 +51,7 @@ export class DirectoryWatch {
   refusesBatch(entries: readonly Proposal[]): boolean {
     if (entries.length === 0) return false;
     const { abilities: { storage }, clock } = this.#parts;
-    if (!this.refusesWrites() && storage.isUnlinked()) this.#checks = withCheck(this.#checks, true, clock.now());
+    if (!this.refusesWrites() && storage.isUnlinked(true)) this.#checks = withCheck(this.#checks, true, clock.now());
     return this.isLost && entries.some(isWrite);
   }
 

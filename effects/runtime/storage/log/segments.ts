@@ -126,8 +126,8 @@ export class Segments {
   }
 
   /** Whether the current segment was deleted, moved or replaced. Writes to it still succeed. */
-  get isUnlinked(): boolean {
-    return isUnlinked(this.#file);
+  isUnlinked(isQuick = false): boolean {
+    return isUnlinked(this.#file, isQuick);
   }
 
   /** The checksum of the last record. */
@@ -257,7 +257,7 @@ export class Segments {
   removeOne(index: number): void {
     // The last closed segment holds the only durable copy of the metadata until the current one's first record is synced.
     if (this.#closed.count === 1 && this.synced < this.#start + this.#baseEnd) return;
-    if (this.#closed.hasObsolete(index) && !this.isUnlinked) this.#closed.removeFirst();
+    if (this.#closed.hasObsolete(index) && !this.isUnlinked()) this.#closed.removeFirst();
   }
 
   /** Appends the empty record that marks a clean shutdown, unless the log already ends with one. */
@@ -334,7 +334,7 @@ export class Segments {
     const half = this.#limit / 2;
     if (this.#end < half) return;
     // Without its directory, the node must keep running, so the current segment grows instead.
-    if (this.#next === null && this.isUnlinked) return;
+    if (this.#next === null && this.isUnlinked()) return;
     try {
       this.#preallocate((this.#end - half) / (half / 2));
     } catch (error) {
