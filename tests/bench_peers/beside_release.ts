@@ -6,19 +6,17 @@
 // Each checkout gets one process, which runs three nodes with default settings, files and loopback sockets. The two take turns
 // in short rounds, so that they meet the same load on the machine. A cell has two ratios of NEW to OLD, each the median over
 // the rounds: that of the commands per second, and in parentheses that of the CPU time per command.
-// With `--archive`, the nodes of NEW write an archive, so one checkout for both measures its cost.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
 import process from "node:process";
 import { createInterface } from "node:readline";
-import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { ENTRANCES } from "./entrances.ts";
 
 const WARM_UP_ROUNDS = 8;
-const [OLD_PORT, NEW_PORT] = [24_200, 24_210];
+const ROUND_MS = 300;
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -26,14 +24,9 @@ const { positionals, values } = parseArgs({
     entrances: { type: "string", default: Object.keys(ENTRANCES).join() },
     loads: { type: "string", default: "1,64,1024,64x10000,1+10,64+10,1024+10" },
     rounds: { type: "string", default: "21" },
-    archive: { type: "boolean", default: false },
     port: { type: "string" },
   },
 });
-
-/** An archive is written once a second, which must not fall into the other process's round. */
-const ROUND_MS = values.archive ? 2_000 : 300;
-const REST_MS = values.archive ? 1_200 : 0;
 
 interface Round {
   readonly commandsPerMs: number;
@@ -44,7 +37,7 @@ interface Round {
 async function runRounds(checkout: string, entrance: string, load: string, port: number) {
   const [, callers, bytes = "64", megabytes = "0"] = /^(\d+)(?:x(\d+))?(?:\+(\d+))?$/.exec(load)!;
   const directory = await Deno.makeTempDir();
-  const write = await ENTRANCES[entrance]({ checkout, directory, port, archives: values.archive && port === NEW_PORT });
+  const write = await ENTRANCES[entrance]({ checkout, directory, port });
   const filler = "f".repeat(1_000);
   for (let n = 0; n < 1_000 * Number(megabytes); n += 100) {
     await Promise.all(Array.from({ length: 100 }, (_, i) => write(`filler ${n + i}`, filler)));
@@ -58,9 +51,8 @@ async function runRounds(checkout: string, entrance: string, load: string, port:
     await Promise.all(Array.from({ length: Number(callers) }, async () => {
       while (performance.now() < end) await write(`key ${commands++ % 100}`, value);
     }));
-    const commandsPerMs = commands / (performance.now() - start);
-    await delay(REST_MS);
     const { system, user } = process.cpuUsage(before);
+    const commandsPerMs = commands / (performance.now() - start);
     console.log(JSON.stringify({ commandsPerMs, cpuPerCommand: (system + user) / commands } satisfies Round));
   }
   Deno.removeSync(directory, { recursive: true });
@@ -69,7 +61,6 @@ async function runRounds(checkout: string, entrance: string, load: string, port:
 
 function startProcess(checkout: string, entrance: string, load: string, port: number) {
   const script = [fileURLToPath(import.meta.url), checkout, `--entrances=${entrance}`, `--loads=${load}`];
-  if (values.archive) script.push("--archive");
   const child = spawn(process.execPath, ["run", "-qA", ...script, `--port=${port}`], {
     stdio: ["pipe", "pipe", "inherit"],
   });
@@ -86,9 +77,7 @@ function startProcess(checkout: string, entrance: string, load: string, port: nu
 const median = (numbers: number[]) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1];
 
 async function compare(entrance: string, load: string): Promise<string> {
-  const processes = positionals.map((checkout, i) =>
-    startProcess(resolve(checkout), entrance, load, [OLD_PORT, NEW_PORT][i])
-  );
+  const processes = positionals.map((checkout, i) => startProcess(resolve(checkout), entrance, load, 24_200 + 10 * i));
   const rounds: Round[][] = [];
   for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
     const pair: Round[] = [];

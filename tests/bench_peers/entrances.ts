@@ -18,7 +18,7 @@ interface Place {
   /** The cluster uses the next four ports. */
   readonly port: number;
   /** Whether each node of `startNode` writes an archive. */
-  readonly archives: boolean;
+  readonly archives?: boolean;
 }
 
 /** Sets a key through the leader. Rejects if that fails. */
