@@ -94,7 +94,7 @@ releaseTest("the logs of the example lead to tests that fail until the fix", asy
   const replay = "deno run -R @raftfold/raftfold/cli replay --strict logs";
   assertShows([
     "…",
-    "  Hint (host-rule-2): node 1 restarts without the vote for node 1 that it had stored in term 1.",
+    "Hint (host-rule-2): node 1 restarts without the vote for node 1 that it had stored in term 1.",
     "…",
     "Verdict: failed: the host breaks its contract (host-rule-2).",
   ], await run(replay, 1));
