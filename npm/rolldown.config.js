@@ -17,8 +17,7 @@ const PARTIAL_ENTRIES = {
   client: ["./client"],
   fold: ["./fold"],
   host: ["./host"],
-  file: ["./host/file"],
-  worker: ["./kv/worker", "./sqlite/worker"],
+  file: ["./host/file", "./kv/worker", "./sqlite/worker"],
   portable: ["./invariants", "./log", "./recording", "./testing"], // they need no `node:` module
   tools: ["./debugger", "./explore"],
 };

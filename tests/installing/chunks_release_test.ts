@@ -90,12 +90,12 @@ Deno.test("the chunks of the npm package", {
     });
   }
 
-  await t.step("the root loads few files, and only the monitor loads later", () => {
+  await t.step("the root loads few files, and only the monitor and the archive load later", () => {
     const files = loadedBy(built("mod.ts")).size;
     assert(files <= MAX_ROOT_FILES, `The root loads ${files} files.`);
     const sources = ENTRIES.flatMap(([, path]) => [...loadedBy(built(path)).values()]);
     const lazy = sources.flatMap((source) => [...source.matchAll(/\bimport\("\.[^"]*?(\w+)[.a-z]*"\)/g)]);
-    assertEquals(new Set(lazy.map(([, name]) => name)), new Set(["monitor"]));
+    assertEquals(new Set(lazy.map(([, name]) => name)), new Set(["archiver", "monitor"]));
   });
 
   await t.step("only SQLite's workers, which can do without it, ask for the URL that a CommonJS bundle lacks", () => {
