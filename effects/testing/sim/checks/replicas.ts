@@ -151,6 +151,8 @@ export class Replicas<Command, Reply, Query, Answer> {
     return overriding(managed, {
       // The machine must see the program's wrapper, and not those of the simulator.
       adopt: () => managed.adopt(replica.machine),
+      // A snapshot must pass through the wrapper, which adds the number of commands.
+      promptSnapshot: () => null,
       // A node that holds a command back copies it, which would lose its operation number.
       copy: (value) => this.#numbers.has(value) ? value : managed.copy(value),
       versions: versions && overriding(versions, {
