@@ -95,7 +95,7 @@ Deno.test("the chunks of the npm package", {
     assert(files <= MAX_ROOT_FILES, `The root loads ${files} files.`);
     const sources = ENTRIES.flatMap(([, path]) => [...loadedBy(built(path)).values()]);
     const lazy = sources.flatMap((source) => [...source.matchAll(/\bimport\("\.[^"]*?(\w+)[.a-z]*"\)/g)]);
-    assertEquals(new Set(lazy.map(([, name]) => name)), new Set(["archiver", "monitor"]));
+    assertEquals(new Set(lazy.map(([, name]) => name)), new Set(["archiver", "convert_database", "monitor"]));
   });
 
   await t.step("only SQLite's workers, which can do without it, ask for the URL that a CommonJS bundle lacks", () => {
