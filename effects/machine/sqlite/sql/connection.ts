@@ -109,7 +109,7 @@ export class Connection {
   #access: Access | null = null;
   /** The text of the statement that runs. */
   #running = "";
-  /** The error with which a function has aborted the statement. */
+  /** The error with which a function has aborted the statement, or with which it must end. */
   #functionError: unknown = null;
   /** The refusal of a statement whose writes only the command's rollback can undo. Catching it does not save the command. */
   #finalRefusal: SqlError | null = null;
@@ -182,6 +182,12 @@ export class Connection {
         return ABORT;
       }
     });
+  }
+
+  /** In edition 1, a statement keeps its writes after a date function has failed, so its logs replay only in that way. */
+  failStatement(error: unknown): void {
+    if (!this.mayStore || this.edition !== FIRST_EDITION) throw error;
+    this.#functionError ??= error;
   }
 
   /** Throws for a problem of the running statement that only edition 1 allows, or warns about it there. */
@@ -423,7 +429,9 @@ export class Connection {
     const before = this.changed.save();
     try {
       this.#changes = 0;
-      return prepared.kind === "read" ? read(prepared.statement, bound, wanted) : this.#write(prepared, bound);
+      const rows = prepared.kind === "read" ? read(prepared.statement, bound, wanted) : this.#write(prepared, bound);
+      if (this.#functionError !== null) throw this.#functionError;
+      return rows;
     } catch (error) {
       const shared = this.#classify(error);
       // A statement that fails is undone, unless it has `OR FAIL`. SQLite then still counts its rows.

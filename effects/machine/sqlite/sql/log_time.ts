@@ -45,12 +45,21 @@ interface Caller {
   readonly mayStore: boolean;
   /** Defines a function whose error aborts the statement. */
   define(name: string, call: (...values: SqlValue[]) => SqlValue): void;
+  /** Throws `error`, or makes the statement throw it at its end. */
+  failStatement(error: unknown): void;
   /** Throws or warns about what only edition 1 allows. */
   objectTo(problem: string | null): void;
 }
 
 export function useLogTime(caller: Caller): void {
-  const call = (name: string, given: readonly SqlValue[]): SqlValue => evaluate(name, withLogTime(name, given, caller));
+  function call(name: string, given: readonly SqlValue[]): SqlValue {
+    try {
+      return evaluate(name, withLogTime(name, given, caller));
+    } catch (error) {
+      caller.failStatement(error);
+      return null;
+    }
+  }
   for (const name of DATE_FUNCTIONS) caller.define(name, (...given) => call(name, given));
   for (const [keyword, name] of Object.entries(DATE_KEYWORDS)) caller.define(keyword, () => call(name, []));
 }
