@@ -1,13 +1,11 @@
 // What a machine in SQLite does on a node: the editions of its rules, the time of a read, and edited migrations.
 import { assertEquals, assertLess, assertMatch, assertThrows } from "@std/assert";
-import * as t from "io-ts";
-import { defineSqliteMachine, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
-import { valueCodec } from "../../../effects/machine/values/codecs.ts";
+import { defineSqliteMachine, type Sql, SqlError, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import * as raft from "../../../effects/mod.ts";
 import { FEATURE_VERSIONS } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import { startNodeHandle } from "../../../effects/runtime/start_node.ts";
 import { left, right } from "../../support/either.ts";
-import { scripted, type Statement } from "./scripted.ts";
+import { commandCodec, scripted, type Statement } from "./scripted.ts";
 
 const BEFORE_EDITIONS = FEATURE_VERSIONS.sqlRules - 1;
 const LAST_ROWID = 2n ** 63n - 1n;
@@ -93,6 +91,41 @@ Deno.test("in edition 1, a table keeps the largest rowid, and an insert that nee
   }
 });
 
+Deno.test("in edition 1, a statement that uses up the last rowids of a table fails alone", async () => {
+  for (const key of ["integer primary key", "integer primary key autoincrement"]) {
+    await using nodes = new Nodes();
+    const { send } = await nodes.start(scripted(`create table a (id ${key})`), { maxVersion: BEFORE_EDITIONS });
+    await send("insert into a values (?)", LAST_ROWID - 1n);
+    assertEquals(await send("insert into a values (null), (null)"), "SQL_REFUSED");
+    assertEquals(nodes.warnings, []);
+    assertEquals(await send("insert into a values (null) returning id"), [[LAST_ROWID]]);
+  }
+});
+
+Deno.test("in both editions, a type error that apply catches leaves no row and damages no index", async () => {
+  const schema = `create table a (id integer primary key, v integer) strict; create index by_v on a (v);
+    insert into a values (1, 1)`;
+  const apply = (sql: Sql, [[text]]: readonly Statement[]) => [[assertThrows(() => sql.run(text), SqlError).code]];
+  const definition = defineSqliteMachine({
+    version: 1,
+    migration: schema,
+    commandCodec,
+    apply,
+    queries: scripted().queries,
+  });
+  for (const maxVersion of [BEFORE_EDITIONS, undefined]) {
+    await using nodes = new Nodes();
+    await (await nodes.start(definition, { maxVersion })).send("select json('{')");
+    const { read, send } = await nodes.start(definition);
+    await nodes.clock.advance(5_000);
+    for (const insert of ["insert into a (v) values (2), (0.5)", "insert or replace into a values (1, 0.5)"]) {
+      assertEquals(await send(insert), [["SQLITE_CONSTRAINT_DATATYPE"]]);
+      assertEquals(right(await read("select v from a not indexed")), [[1]], insert);
+      assertEquals(right(await read("select v from a indexed by by_v")), [[1]], insert);
+    }
+  }
+});
+
 Deno.test("a migration that only edition 1 accepts keeps no node of its cluster from starting", async () => {
   await using nodes = new Nodes();
   const definition = scripted("create table a (v); -- migrate:down\ninsert into a values (1); -- \0");
@@ -112,7 +145,6 @@ Deno.test("an edit of the migrations in force is reported at the start, in both 
     const warningsOf = async (migration: readonly string[]) => {
       nodes.warnings.length = 0;
       const { apply, queries } = scripted();
-      const commandCodec = valueCodec(t.UnknownArray as unknown as t.Type<readonly Statement[], unknown>);
       await nodes.start(defineSqliteMachine({ version: 2, migration, commandCodec, apply, queries }), { maxVersion });
       return nodes.warnings.filter((line) => line.includes("migrations")).join();
     };
@@ -158,7 +190,6 @@ Deno.test("a query of the next version is NotReleased until the switch", async (
   const previous = scripted();
   const [{ send }] = [await nodes.start(previous), await nodes.start(previous, { id: 2 })];
   await send("select 1");
-  const commandCodec = valueCodec(t.UnknownArray as unknown as t.Type<readonly Statement[], unknown>);
   const queries = { ...previous.queries, fresh: () => [[2]] };
   const next = defineSqliteMachine({ version: 2, previous, commandCodec, apply: previous.apply, queries });
   const { node } = await nodes.start(next as never, { id: 2 });

@@ -1,5 +1,5 @@
 // Generated schemas, statements and values (`generate_sql.ts`). `runtimes_release_test.ts` compares their results between runtimes.
-import { assertEquals, assertGreater } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import { pathToFileURL } from "node:url";
 import { loadRelease } from "../../compat/features/release.ts";
 import { RELEASES } from "../../compat/releases.ts";
@@ -12,6 +12,12 @@ import { CURRENT, GeneratedNode, isAccepted, runSeed, scenarioOf } from "./run_g
 
 /** These have given 0.17.0 the wall clock, or the counters and the layout of its own connection. */
 const LOCAL_VALUES = /now\\u0000|select f from|f_idx|f_data/;
+
+/**
+ * In this seed, SQLite damages an index under 0.17.0, at a type error of `INSERT OR REPLACE` that `apply` catches. Later
+ * outcomes depend on that index, so a replay must damage it too. `editions_test.ts` shows that an upgraded cluster does not.
+ */
+const DAMAGED_INDEX_SEED = 193;
 
 function without(scenario: Scenario, patterns: readonly RegExp[]): Scenario {
   const isKept = (statement: Statement): boolean => !patterns.some((pattern) => pattern.test(statement.join()));
@@ -61,7 +67,8 @@ releaseTest(
       } else {
         const end = stopped < 0 ? Infinity : stopped;
         assertEquals(after.outcomes.slice(0, end), before.outcomes.slice(0, end), `seed ${seed}`);
-        assertEquals(after.fault, null, `seed ${seed}`);
+        if (seed === DAMAGED_INDEX_SEED) assertMatch(`${after.fault}`, /The database is corrupt/);
+        else assertEquals(after.fault, null, `seed ${seed}`);
         if (before.fault === null) assertEquals(after.rows, before.rows, `seed ${seed}`);
       }
       if (after.fault !== null) continue;

@@ -10,7 +10,7 @@ import { useLogTime } from "./log_time.ts";
 import { CODES, current, withExactArrays } from "./node_sqlite.ts";
 import { addReportFunctions } from "./report_functions.ts";
 import { RowChanges } from "./row_changes.ts";
-import { describeExhausted, isNearLastRowid, RowidWatch } from "./rowids.ts";
+import { describeExhausted, isNearLastRowid, NEAR_LAST_ROWID, RowidWatch } from "./rowids.ts";
 import { describeCompileError, Inspection, type Objections, type StatementKind } from "./rules.ts";
 import type { Place } from "./text_rules.ts";
 import { fromStored, type SqlParameter, type SqlRow, type SqlValue, toBound, toRow } from "./values.ts";
@@ -53,7 +53,10 @@ export interface Prepared {
   readonly inserted: ReadonlySet<string>;
   /** The table that it writes to, if no trigger can hash the rows of that table. */
   readonly unwatched: string | null;
-  /** Returns the exhausted tables among those that it fills, as far as no trigger watches them. See `rowids.ts`. */
+  /**
+   * Returns the exhausted tables among those that it fills, as far as no trigger watches them. In edition 1, it also returns
+   * the nearly exhausted ones. See `rowids.ts`.
+   */
   readonly exhaustionCheck: StatementSync | null;
 }
 
@@ -243,11 +246,17 @@ export class Connection {
 
   /** Call at the end of a migration. */
   requireRowidsLeft(): void {
-    for (const table of this.catalog.tables) {
+    const exhausted = this.#findExhausted(this.catalog.tables);
+    if (exhausted !== null) throw refusal(describeExhausted(exhausted));
+  }
+
+  #findExhausted(tables: Iterable<string>): string | null {
+    for (const table of tables) {
       const query = this.#rowids.queryFor([table]);
       const exhausted = query === null ? null : firstValueOf(withExactArrays(this.database.prepare(query)));
-      if (exhausted !== null) throw refusal(describeExhausted(exhausted));
+      if (exhausted !== null) return exhausted;
     }
+    return null;
   }
 
   /** Records a local failure, and returns the first one. */
@@ -367,7 +376,8 @@ export class Connection {
     const statement = checks === null ? compiled : this.database.prepare(withTextChecks(text, checks));
     // A migration may need several statements to free an exhausted table, and is checked at its end.
     const checked = this.edition === FIRST_EDITION || place === "migration" ? inserted : written;
-    const query = kind === "schema" ? null : this.#rowids.queryFor(checked);
+    const limit = this.edition === FIRST_EDITION ? NEAR_LAST_ROWID : undefined;
+    const query = kind === "schema" ? null : this.#rowids.queryFor(checked, limit);
     return {
       text,
       statement: withExactArrays(statement),
@@ -458,8 +468,8 @@ export class Connection {
       this.#finalRefusal = refusal(describeExhausted(exhausted));
       throw this.#finalRefusal;
     }
-    const exhausted = firstValueOf(exhaustionCheck);
-    if (exhausted === null && !bound.some(isNearLastRowid)) return this.#change(prepared, bound);
+    if (firstValueOf(exhaustionCheck) === null && !bound.some(isNearLastRowid)) return this.#change(prepared, bound);
+    const exhausted = this.#findExhausted(inserted);
     if (exhausted !== null) this.objectTo(describeExhausted(exhausted));
     return this.#rowids.guarded(inserted, () => this.#change(prepared, bound));
   }

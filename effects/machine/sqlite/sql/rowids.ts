@@ -15,7 +15,10 @@ import type { SqlValue } from "./values.ts";
 
 const MAX_ROWID = 2n ** 63n - 1n;
 
-/** The rowids within 100,000 of the largest begin with these digits. */
+/** In edition 1, a statement is at risk if it binds an id from here on, or inserts into a table that has one. */
+export const NEAR_LAST_ROWID: bigint = MAX_ROWID - 99_999n;
+
+/** The rowids near the largest begin with these digits. */
 const LEADING_DIGITS = String(MAX_ROWID).slice(0, -5);
 
 /** Before an insert, a rowid that SQLite has yet to choose has this value. */
@@ -35,7 +38,7 @@ export function describeExhausted(table: string): string {
 
 /** Whether a statement with this value could exhaust a table with one row, and need a rowid for the next. */
 export function isNearLastRowid(value: SqlValue): boolean {
-  if (typeof value === "bigint") return value > MAX_ROWID - 100_000n;
+  if (typeof value === "bigint") return value >= NEAR_LAST_ROWID;
   return typeof value === "string" && value.includes(LEADING_DIGITS);
 }
 
@@ -93,25 +96,28 @@ export class RowidWatch {
     }
   }
 
-  /** A query for the names of the exhausted tables among `tables`, except for those with triggers. Null if none is left. */
-  queryFor(tables: Iterable<string>): string | null {
+  /**
+   * A query for the names of those `tables` that have reached the rowid `limit`, except for those with triggers. Null if none
+   * is left.
+   */
+  queryFor(tables: Iterable<string>, limit: bigint = MAX_ROWID): string | null {
     const queries = [...tables].flatMap((table) => {
-      if (table === SEQUENCES) return `SELECT lower(name) FROM ${SEQUENCES} WHERE CAST(seq AS INTEGER) = ${MAX_ROWID}`;
-      const condition = this.#watched.has(table) ? null : this.#exhaustionOf(table);
+      if (table === SEQUENCES) return `SELECT lower(name) FROM ${SEQUENCES} WHERE CAST(seq AS INTEGER) >= ${limit}`;
+      const condition = this.#watched.has(table) ? null : this.#exhaustionOf(table, limit);
       return condition === null ? [] : `SELECT ${quoteText(table)} WHERE ${condition}`;
     });
     return queries.length === 0 ? null : queries.join(" UNION ALL ");
   }
 
-  /** A condition that holds while `table` is exhausted, or null if it cannot be. */
-  #exhaustionOf(table: string): string | null {
+  /** A condition that holds once `table` has reached the rowid `limit`, or null if it has no rowids. */
+  #exhaustionOf(table: string, limit: bigint): string | null {
     const { catalog } = this.#connection;
     if (catalog.isFullText(table)) {
       const shadow = [`${table}_docsize`, `${table}_content`].find((name) => catalog.has(name));
-      return shadow === undefined ? null : this.#hasReached(MAX_ROWID, shadow, "rowid");
+      return shadow === undefined ? null : this.#hasReached(limit, shadow, "rowid");
     }
     const [id] = this.#rowidNames(table);
-    return id === undefined ? null : this.#hasReached(MAX_ROWID, table, id);
+    return id === undefined ? null : this.#hasReached(limit, table, id);
   }
 
   /** For a trigger, a condition that holds if SQLite must choose a rowid above `limit`. */
