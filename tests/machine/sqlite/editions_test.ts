@@ -1,5 +1,6 @@
 // What a machine in SQLite does on a node: the editions of its rules, the time of a read, and edited migrations.
-import { assertEquals, assertLess, assertMatch, assertThrows } from "@std/assert";
+import { assertEquals, assertGreater, assertLess, assertMatch, assertThrows } from "@std/assert";
+import { MemoryStore } from "../../../effects/machine/sqlite/memory_store.ts";
 import { defineSqliteMachine, type Sql, SqlError, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import * as raft from "../../../effects/mod.ts";
 import { FEATURE_VERSIONS } from "../../../effects/runtime/node/state/cluster_versions.ts";
@@ -89,6 +90,32 @@ Deno.test("in edition 1, a table keeps the largest rowid, and an insert that nee
     assertEquals(fixed.node.status().machine?.failure, undefined);
     assertEquals(await fixed.send("insert into a values (null) returning id"), [[3]]);
   }
+});
+
+Deno.test("in edition 1, an insert that stores no new rowid has its usual outcome after the largest one", async () => {
+  await using nodes = new Nodes();
+  const schema = "create table a (id integer primary key, name unique, hits default 0)";
+  const { send } = await nodes.start(scripted(schema), { maxVersion: BEFORE_EDITIONS });
+  await send("insert into a (id, name) values (?, 'x')", LAST_ROWID);
+  const insert = "insert into a (name) values ('x')";
+  assertEquals(await send(`${insert} on conflict do update set hits = hits + 1 returning hits`), [[1]]);
+  assertEquals(await send(`${insert} on conflict do nothing`), []);
+  assertEquals(await send(insert), "SQLITE_CONSTRAINT_UNIQUE");
+  assertEquals(await send("insert into a (id) values (2), (-1), (3) returning id"), [[2], [-1], [3]]);
+  assertEquals(await send(`${insert}, ('y') on conflict do update set hits = hits + 1`), "SQL_REFUSED");
+  assertEquals(await send("select count(*), max(hits) from a"), [[4, 1]]);
+});
+
+Deno.test("in edition 1, an insert of one row creates no trigger unless its table is exhausted", () => {
+  const { connection } = new MemoryStore();
+  connection.database.exec("create table a (id integer primary key autoincrement, expires)");
+  const triggerChanges = () => connection.database.prepare("pragma temp.schema_version").get()?.schema_version;
+  const run = (text: string, value: bigint) => connection.within("write", 0, (sql) => sql.run(text, value));
+  run("insert into a (id) values (?)", LAST_ROWID - 10n);
+  run("insert into a (expires) values (?)", LAST_ROWID);
+  assertEquals(triggerChanges(), 0);
+  run("insert into a (expires) values (?), (1)", LAST_ROWID);
+  assertGreater(triggerChanges(), 0);
 });
 
 Deno.test("in edition 1, a statement that uses up the last rowids of a table fails alone", async () => {

@@ -51,11 +51,12 @@ export interface Prepared {
   /** Why a row cannot be an object, or null. */
   readonly ambiguity: string | null;
   readonly inserted: ReadonlySet<string>;
+  readonly mayInsertSeveral: boolean;
   /** The table that it writes to, if no trigger can hash the rows of that table. */
   readonly unwatched: string | null;
   /**
-   * Returns the exhausted tables among those that it fills, as far as no trigger watches them. In edition 1, it also returns
-   * the nearly exhausted ones. See `rowids.ts`.
+   * Returns the exhausted tables among those that it fills, as far as no trigger watches them. For several rows in edition 1,
+   * it also returns the nearly exhausted ones. See `rowids.ts`.
    */
   readonly exhaustionCheck: StatementSync | null;
 }
@@ -253,7 +254,7 @@ export class Connection {
   #findExhausted(tables: Iterable<string>): string | null {
     for (const table of tables) {
       const query = this.#rowids.queryFor([table]);
-      const exhausted = query === null ? null : firstValueOf(withExactArrays(this.database.prepare(query)));
+      const exhausted = query === null ? null : firstValueOf(withExactArrays(this.own(query)));
       if (exhausted !== null) return exhausted;
     }
     return null;
@@ -367,7 +368,7 @@ export class Connection {
 
   #prepared(text: string, compiled: StatementSync, inspection: Inspection, place: Place): Prepared {
     const { catalog } = this;
-    const { inserted, kind, named, parameters, written } = inspection;
+    const { inserted, kind, mayInsertSeveral, named, parameters, written } = inspection;
     const results = compiled.columns();
     const columns = results.map(({ name }) => name);
     const checks = this.edition === FIRST_EDITION && place !== "report"
@@ -376,7 +377,7 @@ export class Connection {
     const statement = checks === null ? compiled : this.database.prepare(withTextChecks(text, checks));
     // A migration may need several statements to free an exhausted table, and is checked at its end.
     const checked = this.edition === FIRST_EDITION || place === "migration" ? inserted : written;
-    const limit = this.edition === FIRST_EDITION ? NEAR_LAST_ROWID : undefined;
+    const limit = this.edition === FIRST_EDITION && mayInsertSeveral ? NEAR_LAST_ROWID : undefined;
     const query = kind === "schema" ? null : this.#rowids.queryFor(checked, limit);
     return {
       text,
@@ -386,6 +387,7 @@ export class Connection {
       columns,
       written,
       inserted,
+      mayInsertSeveral,
       unwatched: named !== null && catalog.tables.includes(named) && !catalog.takesTriggers(named) ? named : null,
       hasTextCheck: checks !== null && checks.stored.length > 0,
       objections: inspection.objections(catalog),
@@ -452,7 +454,7 @@ export class Connection {
   }
 
   #write(prepared: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
-    const { exhaustionCheck, inserted, kind } = prepared;
+    const { exhaustionCheck, inserted, kind, mayInsertSeveral } = prepared;
     // A migration is undone as a whole. A savepoint would copy every page that it changes.
     if (!this.#hasSavepoint && this.#access === "write") {
       this.own("SAVEPOINT command").get(); // `run` would allocate a result
@@ -468,7 +470,8 @@ export class Connection {
       this.#finalRefusal = refusal(describeExhausted(exhausted));
       throw this.#finalRefusal;
     }
-    if (firstValueOf(exhaustionCheck) === null && !bound.some(isNearLastRowid)) return this.#change(prepared, bound);
+    const isAtRisk = firstValueOf(exhaustionCheck) !== null || (mayInsertSeveral && bound.some(isNearLastRowid));
+    if (!isAtRisk) return this.#change(prepared, bound);
     const exhausted = this.#findExhausted(inserted);
     if (exhausted !== null) this.objectTo(describeExhausted(exhausted));
     return this.#rowids.guarded(inserted, () => this.#change(prepared, bound));

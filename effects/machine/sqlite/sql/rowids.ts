@@ -5,8 +5,9 @@
 // `sqlite_sequence` cannot have triggers, and in a migration no table has them, so those are checked after each statement.
 //
 // Edition 1 allows that statement, and the first insert that needs a further rowid fails instead. A trigger changes details of
-// a statement, such as which of two violated constraints it reports, so there it exists only around a statement at risk.
-import type { DatabaseSync } from "node:sqlite";
+// a statement, such as which of two violated constraints it reports, so there it exists only around a statement at risk. That
+// is an insert into an exhausted table, or one of several rows near the largest rowid.
+import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Catalog } from "./catalog.ts";
 import { OWN_PREFIX } from "./edition.ts";
 import { refusal } from "./errors.ts";
@@ -15,7 +16,7 @@ import type { SqlValue } from "./values.ts";
 
 const MAX_ROWID = 2n ** 63n - 1n;
 
-/** In edition 1, a statement is at risk if it binds an id from here on, or inserts into a table that has one. */
+/** A rowid or a bound value is near the largest rowid from here on. */
 export const NEAR_LAST_ROWID: bigint = MAX_ROWID - 99_999n;
 
 /** The rowids near the largest begin with these digits. */
@@ -27,6 +28,8 @@ const UNCHOSEN = -1;
 const ROWID_NAMES: readonly string[] = ["rowid", "oid", "_rowid_"];
 const SEQUENCES = "sqlite_sequence";
 const REFUSE = `${OWN_PREFIX}_refuse_rowid`;
+const NOTE_CHOICE = `${OWN_PREFIX}_note_rowid_choice`;
+const REFUSE_CHOICE = `${OWN_PREFIX}_refuse_rowid_choice`;
 
 /** The names of raftfold's temporary triggers begin with this. It is random, so that no statement can pose as one of them. */
 export const TRIGGER_PREFIX = `${OWN_PREFIX}_${crypto.randomUUID()}`;
@@ -46,8 +49,10 @@ export function isNearLastRowid(value: SqlValue): boolean {
 interface Watched {
   readonly database: DatabaseSync;
   readonly catalog: Catalog;
+  /** Returns a cached statement. */
+  own(text: string): StatementSync;
   /** Defines a function whose error aborts the statement. */
-  define(name: string, call: (table: unknown) => null): void;
+  define(name: string, call: (...values: SqlValue[]) => null): void;
 }
 
 export class RowidWatch {
@@ -57,9 +62,17 @@ export class RowidWatch {
 
   constructor(connection: Watched) {
     this.#connection = connection;
-    connection.define(REFUSE, (table) => {
+    const refuse = (table: SqlValue): never => {
       throw refusal(describeExhausted(String(table)));
+    };
+    connection.define(REFUSE, refuse);
+    // By table, whether SQLite picks the rowid of the current row at random.
+    const isRandom = new Map<SqlValue, boolean>();
+    connection.define(NOTE_CHOICE, (table, flag) => {
+      isRandom.set(table, Boolean(flag));
+      return null;
     });
+    connection.define(REFUSE_CHOICE, (table) => isRandom.get(table) ? refuse(table) : null);
   }
 
   /** Creates the triggers of edition 2. No transaction may be open, because its rollback would remove them. */
@@ -69,8 +82,8 @@ export class RowidWatch {
       if (names.length === 0) continue;
       // They run before the row is written, because the order of an AFTER trigger and RETURNING differs between processes.
       const isLast = `NEW.${names[0]} = ${MAX_ROWID}`;
-      this.#create(table, "INSERT", `${isLast} OR ${this.#choosesAfter(MAX_ROWID - 1n, table, names[0])}`);
-      this.#create(table, `UPDATE OF ${names.join()}`, isLast);
+      this.#refuseBefore(table, "INSERT", `${isLast} OR ${this.#choosesAfter(MAX_ROWID - 1n, table, names[0])}`);
+      this.#refuseBefore(table, `UPDATE OF ${names.join()}`, isLast);
       this.#watched.add(table);
     }
   }
@@ -85,15 +98,26 @@ export class RowidWatch {
   /** In edition 1, runs a statement that inserts into `tables`, and aborts it if it needs a rowid that one of them lacks. */
   guarded<A>(tables: Iterable<string>, run: () => A): A {
     const triggers = [...tables].flatMap((table) =>
-      this.#rowidNames(table).slice(0, 1).map((id) =>
-        this.#create(table, "INSERT", this.#choosesAfter(MAX_ROWID, table, id))
-      )
+      this.#rowidNames(table).slice(0, 1).flatMap((id) => this.#guard(table, id))
     );
     try {
       return run();
     } finally {
       for (const name of triggers) this.#run(`DROP TRIGGER IF EXISTS ${name}`);
     }
+  }
+
+  /** Creates the triggers of edition 1, and returns their quoted names. */
+  #guard(table: string, id: string): readonly string[] {
+    const needsNext = this.#choosesAfter(MAX_ROWID, table, id);
+    // With AUTOINCREMENT, SQLite fails before it has looked for a conflict.
+    if (this.#connection.catalog.isAutoincrement(table)) return [this.#refuseBefore(table, "INSERT", needsNext)];
+    // A random rowid is harmless unless it is stored. An upsert, or an insert that meets a conflict, must keep its outcome.
+    const name = quoteText(table);
+    return [
+      this.#create(table, "BEFORE INSERT", `${NOTE_CHOICE}(${name}, ${needsNext})`),
+      this.#create(table, "AFTER INSERT", `${REFUSE_CHOICE}(${name}) WHERE NEW.${id} <> ${UNCHOSEN}`),
+    ];
   }
 
   /**
@@ -134,29 +158,33 @@ export class RowidWatch {
 
   /** The quoted names by which a statement can set the rowid of a user's ordinary table. Empty for any other table. */
   #rowidNames(table: string): readonly string[] {
-    const { catalog, database } = this.#connection;
-    if (!catalog.takesTriggers(table)) return [];
+    const connection = this.#connection;
+    if (!connection.catalog.takesTriggers(table)) return [];
     // A primary key has an index unless it is the rowid. That index refers to the rowid, as column -1, if there is one.
-    const lowest = database.prepare(
+    const lowest = connection.own(
       `SELECT min(cid) AS cid FROM pragma_index_list(?, 'main') AS list, pragma_index_xinfo(list.name, 'main')
       WHERE origin = 'pk'`,
     ).get(table)?.cid;
     if (lowest !== null && lowest !== -1) return [];
-    const columns = database.prepare("SELECT name, pk FROM pragma_table_xinfo(?, 'main')").all(table);
+    const columns = connection.own("SELECT name, pk FROM pragma_table_xinfo(?, 'main')").all(table);
     const keys = columns.filter(({ pk }) => lowest === null && pk === 1).map(({ name }) => quoteName(String(name)));
     const isFree = (alias: string): boolean => columns.every(({ name }) => String(name).toLowerCase() !== alias);
     return [...keys, ...ROWID_NAMES.filter(isFree)];
   }
 
-  /** Returns the quoted name of the trigger. */
-  #create(table: string, event: string, when: string): string {
+  #refuseBefore(table: string, event: string, when: string): string {
+    return this.#create(table, `BEFORE ${event}`, `${REFUSE}(${quoteText(table)}) WHERE ${when}`);
+  }
+
+  /** Creates a trigger that selects `selected`, and returns its quoted name. */
+  #create(table: string, event: string, selected: string): string {
     const name = quoteName(`${TRIGGER_PREFIX} ${event} ${table}`);
-    this.#run(`CREATE TEMP TRIGGER ${name} BEFORE ${event} ON main.${quoteName(table)}
-      WHEN ${when} BEGIN SELECT ${REFUSE}(${quoteText(table)}); END`);
+    this.#run(`CREATE TEMP TRIGGER ${name} ${event} ON main.${quoteName(table)} BEGIN SELECT ${selected}; END`);
     return name;
   }
 
+  /** A prepared statement would live until the garbage collector finds it, and each change of the schema visits all of them. */
   #run(text: string): void {
-    this.#connection.database.prepare(text).run();
+    this.#connection.database.exec(text);
   }
 }

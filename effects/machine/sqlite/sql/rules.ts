@@ -157,6 +157,15 @@ export class Inspection {
     if (action === CODES.SQLITE_READ) this.#read.set(table, (this.#read.get(table) ?? new Set<string>()).add(name));
   }
 
+  /** False only if it inserts at most one row. Call after the statement has been compiled. */
+  get mayInsertSeveral(): boolean {
+    const tokens = this.#tokens;
+    const isBetweenRows = ({ depth, text }: Token, i: number): boolean =>
+      depth === 0 && text === "," && tokens[i - 1].text === ")" && tokens[i + 1].text === "(";
+    return this.#inner.size > 0 ||
+      tokens.some((token, i) => ["select", "union"].includes(token.text) || isBetweenRows(token, i));
+  }
+
   /** Call after the statement has been compiled. */
   objections(catalog: Catalog): Objections {
     const sources = this.#sources(catalog);
