@@ -141,7 +141,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     const fetch = options.fetch ?? ((url, init) => this.#fetch(url, init));
     this.#options = options;
     this.#parts = { clock, fetch, random };
-    const protectsToken = token !== undefined && !insecure && options.fetch === undefined;
+    const protectsToken = Boolean(token) && !insecure && options.fetch === undefined;
     this.#urls = new NodeUrls(nodes, { protectsToken, logger });
     this.#sender = new RetryingSender(this.#urls, this.#parts);
   }

@@ -3,14 +3,19 @@
 // In Deno and Bun, `fetch` obeys `HTTP_PROXY` even for loopback. The proxy would read the token and the data, and could not
 // reach the node. Node's `fetch` and a browser's need no help. Browsers load this module.
 import { mayReadVariable } from "../../base/platform/permissions.ts";
-import { isLoopback } from "../transport/address.ts";
+import { isLoopback, isWildcard } from "../transport/address.ts";
 
 const PROXY_VARIABLES = ["HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
+
+/** An IPv4 loopback address within IPv6, as `URL` writes it. */
+const MAPPED_LOOPBACK = /^::ffff:7f[\da-f]{2}:[\da-f]+$/;
 
 /** Whether a request to `url` would show its contents to a proxy, although it must stay on this machine. */
 export function isPlainLoopback(url: string): boolean {
   const { hostname, protocol } = new URL(url);
-  return protocol === "http:" && isLoopback(hostname.replace(/^\[|\]$/g, ""));
+  const host = hostname.replace(/^\[|\]$/g, "");
+  // A server on all interfaces reports a wildcard as its address, and a connection to that stays on this machine too.
+  return protocol === "http:" && (isLoopback(host) || isWildcard(host) || MAPPED_LOOPBACK.test(host));
 }
 
 /** Whether others on the network could read a request to `url`. */

@@ -16,12 +16,15 @@ Deno.test("connect() throws if a token would reach a configured node in clear te
   for (const token of ["secret", () => "secret"]) {
     assertThrows(() => connect({ nodes: [LOCAL, REMOTE], codec, token }), Error, `to ${REMOTE} in clear text`);
   }
+  assertThrows(() => connect({ nodes: ["http://[::ffff:7.240.0.1]"], codec, token: "secret" }), Error, "in clear text");
 });
 
 Deno.test("connect() accepts TLS, loopback, no token, `insecure`, and the program's own fetch", () => {
   const rows: readonly Partial<ClientOptions<number, number, null, number>>[] = [
     { nodes: ["https://b.invalid", LOCAL, "http://localhost", "http://[::1]:8001"] },
+    { nodes: ["http://0.0.0.0:8001", "http://[::]:8001", "http://[::ffff:127.0.0.1]:8001"] },
     { token: undefined },
+    { token: "" },
     { insecure: true },
     { fetch: () => Promise.resolve(new Response()) },
   ];
