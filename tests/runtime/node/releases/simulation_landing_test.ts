@@ -11,24 +11,29 @@ function command(random: Random) {
   return price < 40 ? CHARGE : price < 45 ? { ...CHARGE, discount: 1 } : { type: "setPrice", price } as const;
 }
 
-Deno.test("rollouts with rollbacks keep every guarantee under faults", async () => {
-  const migrated = new Set<number>();
-  const later = defineMachine({
-    ...RULES,
-    version: 5,
-    previous: FIRST_ALONE,
-    migrate: (state, time) => (migrated.add(time), { ...state, price: 1 + time % 7 }),
-  });
-  const seeds = times(150, 2);
-  for (const machine of [SECOND, later]) {
-    await simulate({ machine: () => stateMachineOf(machine), command, query: () => null }, {
-      seeds,
-      seconds: 20,
-      shrinkRuns: 0,
+// All 300 runs can take a quarter of an hour.
+tieredTest(
+  "rollouts with rollbacks keep every guarantee under faults",
+  { timeout: times(30, 10) * 60_000 },
+  async () => {
+    const migrated = new Set<number>();
+    const later = defineMachine({
+      ...RULES,
+      version: 5,
+      previous: FIRST_ALONE,
+      migrate: (state, time) => (migrated.add(time), { ...state, price: 1 + time % 7 }),
     });
-  }
-  assertGreater(migrated.size, seeds);
-});
+    const seeds = times(150, 2);
+    for (const machine of [SECOND, later]) {
+      await simulate({ machine: () => stateMachineOf(machine), command, query: () => null }, {
+        seeds,
+        seconds: 20,
+        shrinkRuns: 0,
+      });
+    }
+    assertGreater(migrated.size, seeds);
+  },
+);
 
 Deno.test("a migrate may change a state that apply has frozen", async () => {
   const frozen = {
