@@ -64,3 +64,14 @@ Deno.test("jsonCodec refuses a command whose Date would come back as a string, u
   const restoring = strictVariantOf(jsonCodec(t.type({ at: date })));
   assertEquals(right(restoring.decode(restoring.encode({ at: new Date(0) }))), { at: new Date(0) });
 });
+
+Deno.test("jsonCodec also finds a Date in a Map, and accepts one that the type resets to null", () => {
+  const strictly = <A>(encode: (value: A) => unknown, decode: (json: never) => A) =>
+    strictVariantOf(
+      jsonCodec(new t.Type<A, unknown>("A", (_): _ is A => true, (json) => t.success(decode(json as never)), encode)),
+    );
+  const map = strictly((value: Map<string, unknown>) => [...value], (entries: [string, unknown][]) => new Map(entries));
+  assertThrows(() => map.encode(new Map([["a", new Date(0)]])), TypeError, "value.get(…) is an instance of Date");
+  const cached = strictly<{ cache: Date | null }>((value) => value, () => ({ cache: null }));
+  assertEquals(right(cached.decode(cached.encode({ cache: new Date(0) }))), { cache: null });
+});

@@ -31,7 +31,8 @@ export function findJsonLoss(root: unknown, conversion: Conversion, onConverted?
 
 /**
  * Describes the first object with `toJSON`, such as a `Date`, that is no longer such an object in the `decoded` copy of
- * `root`. An instance of a class may come back as a plain object, as it does without `toJSON`.
+ * `root`. An instance of a class may come back as a plain object, as it does without `toJSON`. A field that comes back
+ * as undefined or null has been left out on purpose.
  */
 export function findUnrestored(root: unknown, decoded: unknown): string | null {
   const loss = unrestoredIn(root, decoded, new Set());
@@ -39,8 +40,9 @@ export function findUnrestored(root: unknown, decoded: unknown): string | null {
 }
 
 function unrestoredIn(value: unknown, decoded: unknown, ancestors: Set<object>): string | null {
-  if (typeof value !== "object" || value === null || decoded === undefined || ancestors.has(value)) return null;
-  const isObject = typeof decoded === "object" && decoded !== null;
+  if (typeof value !== "object" || value === null || ancestors.has(value)) return null;
+  if (decoded === undefined || decoded === null) return null;
+  const isObject = typeof decoded === "object";
   if (hasToJson(value)) {
     const isRestored = isObject && (!ArrayBuffer.isView(value) || ArrayBuffer.isView(decoded));
     return isRestored || kindOf(value) === "Object" ? null : ` is ${describeKind(value)}`;
@@ -50,6 +52,12 @@ function unrestoredIn(value: unknown, decoded: unknown, ancestors: Set<object>):
   for (const [key, field] of Object.entries(value)) {
     const loss = unrestoredIn(field, Reflect.get(decoded, key), ancestors);
     if (loss !== null) return `${step(value, key)}${loss}`;
+  }
+  if (isInstance(value, Map) && isInstance(decoded, Map)) {
+    for (const [key, item] of value) {
+      const loss = unrestoredIn(item, decoded.get(key), ancestors);
+      if (loss !== null) return `.get(…)${loss}`;
+    }
   }
   ancestors.delete(value);
   return null;
