@@ -20,7 +20,7 @@ import {
 } from "./recorded_runs.ts";
 
 /** These runs have rare losses and orders of events, which the first seeds lack. */
-const RARE_SEEDS = [23, 51, 69, 99, 151, 171, 184, 200, 211, 271, 313, 373, 376, 382];
+const RARE_SEEDS = [23, 51, 69, 99, 151, 171, 184, 200, 211, 271, 313, 326, 373, 376, 382];
 
 const SEEDS = new Set([...Array.from({ length: times(400, 12) }, (_, i) => i + 1), ...RARE_SEEDS]);
 

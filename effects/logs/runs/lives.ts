@@ -11,7 +11,7 @@ import { isSameState } from "../../recorder/mod.ts";
 import type { Life, Outline } from "./outline.ts";
 import { isEmpty } from "../parse/process_log.ts";
 import { orderOfProcesses } from "./process_order.ts";
-import { compareStarts, haveSameEntry, isUnbroken, keepsState } from "./stored_states.ts";
+import { compareStarts, haveSameEntry, isUnbroken, keepsState, losesOwnVote } from "./stored_states.ts";
 import { isNumbered } from "./numbered_runs.ts";
 import { MIN_UNIX_MS } from "../events/log_event.ts";
 
@@ -70,7 +70,9 @@ function restartsBetween(parts: readonly Cluster[]): readonly Restart[] {
 
 /** Whether every node that passes from one part to another continues with its stored state. */
 export function fitTogether(parts: readonly Cluster[]): boolean {
-  return restartsBetween(parts).every(({ next, previous }) => keepsState(previous, next) && resumes(previous, next));
+  return restartsBetween(parts).every(({ next, previous }) =>
+    keepsState(previous, next) && !losesOwnVote(previous, next) && resumes(previous, next)
+  );
 }
 
 /**

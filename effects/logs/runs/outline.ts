@@ -24,6 +24,8 @@ export class Life {
   /** The highest term, and the highest committed index, that are known to be on its disk. */
   storedTerm: number;
   storedIndex: number;
+  /** The highest term in which its vote for itself is known to be on its disk, or 0. */
+  ownVoteTerm = 0;
 
   constructor(readonly outline: Outline, readonly start: Node) {
     this.end = start;
@@ -43,6 +45,7 @@ export class Life {
     if (!confirmsWrite(message)) return;
     this.hasWritten = true;
     this.storedTerm = Math.max(this.storedTerm, message.term);
+    if (message.type === "RequestVoteResponse") this.ownVoteTerm = Math.max(this.ownVoteTerm, message.term);
   }
 }
 

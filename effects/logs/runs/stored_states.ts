@@ -1,6 +1,7 @@
 // Compares the states in which a node starts and ends in its different processes. A `Life` is one node from a start to
 // the end of that process. A correct node restarts with everything that it had stored, so these comparisons show in
 // which order its lives came, and whether two of them can belong to the same run.
+import * as O from "fp-ts/lib/Option.js";
 import { entriesMatch, entryOrPosition } from "../../checks/entries.ts";
 import type { Life } from "./outline.ts";
 
@@ -26,6 +27,11 @@ export function keepsState(previous: Life, life: Life): boolean {
   const { log, term } = life.start;
   return term >= previous.storedTerm && log.lastIndex >= previous.storedIndex &&
     haveSameEntry(previous, life, previous.storedIndex) !== false;
+}
+
+/** Whether a life starts without a vote in a term in which the previous one had stored its vote for itself. */
+export function losesOwnVote({ ownVoteTerm }: Life, { start }: Life): boolean {
+  return ownVoteTerm > 0 && start.term === ownVoteTerm && O.isNone(start.vote);
 }
 
 /** Whether each life, in this order, starts with everything that the one before it had stored. */

@@ -29,8 +29,8 @@ landingTest("numbering all or some processes changes no finding", async () => {
 });
 
 landingTest("lost numbered lines make the check incomplete, and accuse no correct host", async () => {
-  // A short run also has two later seeds that have found a fault.
-  await sweep(checkLoss, [...seeds(times(1_000, 12)), 211, 403], "incomplete");
+  // A short run also has later seeds that have found a fault.
+  await sweep(checkLoss, [...seeds(times(1_000, 12)), 211, 403, 635, 844], "incomplete");
 });
 
 landingTest("every command reads numbered lines, writes no numbers, and turns no gap into a restart", async () => {

@@ -78,7 +78,7 @@ export class Restarts implements Watcher {
     if (life === undefined) return;
     this.#latest.set(after.id, after);
     life.isRepaired ||= message.type === "EntriesLost";
-    this.#takeDelivery(message, after.id, line);
+    this.#takeDelivery(message, life, line);
     for (const effect of outbox) {
       if (effect.type !== "Persist") continue;
       life.addWrite(effect, before, after, line);
@@ -87,16 +87,19 @@ export class Restarts implements Watcher {
   }
 
   /** The first delivery of a message that has waited for a write proves that write durable. */
-  #takeDelivery(message: Message, node: NodeId, line: number): void {
+  #takeDelivery(message: Message, life: Life, line: number): void {
     const index = promisedIndexOf(message);
     if (index === null) return;
-    const kind = this.#kindOf(message, node);
+    const kind = this.#kindOf(message, life.start.id);
     const proof = this.#awaited.get(kind, index);
     // A message that the log has not produced is in flight from before its first line, or from lost steps.
     if (proof === undefined) return this.#awaited.set(kind, index, null);
     if (proof === null || proof.line !== 0) return;
+    const isOwn = isSelfAddressed(message);
+    // After its restart, a node may have sent itself an equal message in a missing step.
+    if (isOwn && this.lostSteps !== null && proof.stored.life !== life) return;
     proof.line = line;
-    proof.stored.life.addProof(proof, isSelfAddressed(message));
+    proof.stored.life.addProof(proof, isOwn);
   }
 
   /** Remembers which write the message waits for, unless an equal message could be mistaken for it. */

@@ -3,6 +3,7 @@
 // A log need not have times, so this keeps a logical clock that advances with the ticks of whichever node gets the
 // most. A node that keeps receiving other inputs while that clock advances, but no tick of its own, has been forgotten.
 import * as O from "fp-ts/lib/Option.js";
+import { isVoter } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Observation } from "./mistake_facts.ts";
@@ -114,6 +115,9 @@ export class Ticks implements Watcher {
     if (isTooLong({ ticks: missed, ms }, start)) return { kind: "no-ticks-while-busy", node };
     if (ticks === 0 && ms !== null && ms > MAX_TICK_MS) return { kind: "no-ticks-for-long", node, ms };
     const isLeaderless = this.#time === 0 && !this.#hasElection && rejections >= MIN_REPEATS;
-    return isLeaderless ? { kind: "no-ticks-while-leaderless", node, rejections } : null;
+    // Only a voter's ticks would have led to an election.
+    return isLeaderless && isVoter(start.configuration, node)
+      ? { kind: "no-ticks-while-leaderless", node, rejections }
+      : null;
   }
 }
