@@ -30,6 +30,7 @@ const COMMANDS: Readonly<Record<string, readonly [args: string, ...flags: string
   members: ["--http ADDRESS", "-R"],
   release: ["--http ADDRESS", "-R"],
   erase: ["--http ADDRESS", "-R"],
+  repair: ["--from 1 --http ADDRESS", "-R"],
   backup: ["new.backup --http ADDRESS", "-RW"],
   restore: ["log.jsonl --new-cluster --id 1 --cluster 1=ADDRESS --data data", "-R"],
   recover: ["--force-new-cluster --id 1 --data data"],
