@@ -392,7 +392,7 @@ export const RUNTIME: readonly Mutant[] = [
     replace: "this.#parts.engine.node.options.promiseMs ?? 0",
     description: "The lease is computed from the leader's election timeout, although its followers have shorter ones.",
     detector: only({ settingChanges: 30, partitions: 20 }),
-    caughtAt: 46,
+    caughtAt: 48,
     expected: ["Leader Work", "Real-Time Order"],
   },
   {

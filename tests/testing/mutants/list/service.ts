@@ -133,8 +133,8 @@ export const SERVICE: readonly Mutant[] = [
     find: "if (bytes === 0)",
     replace: "if (bytes >= 0)",
     description: "Followers replace a leader whose links are busy, although their own are just as narrow.",
-    detector: EQUALLY_NARROW,
-    caughtAt: 4,
+    detector: { ...EQUALLY_NARROW, limit: 10 },
+    caughtAt: 6,
     expected: [STAYS],
   },
 ];
