@@ -91,7 +91,9 @@ describe("The generator of peer messages shows that a node with etcd's trust bre
 
 /** The highest index at which the message shows that the node's log equals the sender's (§5.3). */
 function lastCompared({ prev, entries }: Append, { log }: Node): number {
-  const compared = [prev, ...entries].filter(({ index, term }) => Number.isInteger(index) && log.matches(index, term));
+  // An entry that is stored as it was sent equals the sender's, even if its term is NaN.
+  const compared = [prev, ...entries]
+    .filter(({ index, term }) => Number.isInteger(index) && log.knows(index) && Object.is(log.termAt(index), term));
   return Math.max(0, ...compared.map(({ index }) => index));
 }
 
