@@ -11,11 +11,12 @@ function command(random: Random) {
   return price < 40 ? CHARGE : price < 45 ? { ...CHARGE, discount: 1 } : { type: "setPrice", price } as const;
 }
 
-// All 300 runs can take a quarter of an hour.
-tieredTest(
-  "rollouts with rollbacks keep every guarantee under faults",
-  { timeout: times(30, 10) * 60_000 },
-  async () => {
+const BATCH = times(30, 2);
+
+// Each batch is a top-level test, so that it has its own timeout.
+for (let from = 1; from <= times(150, 2); from += BATCH) {
+  const seeds = { from, to: from + BATCH - 1 };
+  Deno.test(`rollouts with rollbacks keep every guarantee under faults (seeds ${from} to ${seeds.to})`, async () => {
     const migrated = new Set<number>();
     const later = defineMachine({
       ...RULES,
@@ -23,7 +24,6 @@ tieredTest(
       previous: FIRST_ALONE,
       migrate: (state, time) => (migrated.add(time), { ...state, price: 1 + time % 7 }),
     });
-    const seeds = times(150, 2);
     for (const machine of [SECOND, later]) {
       await simulate({ machine: () => stateMachineOf(machine), command, query: () => null }, {
         seeds,
@@ -31,9 +31,9 @@ tieredTest(
         shrinkRuns: 0,
       });
     }
-    assertGreater(migrated.size, seeds);
-  },
-);
+    assertGreater(migrated.size, BATCH);
+  });
+}
 
 Deno.test("a migrate may change a state that apply has frozen", async () => {
   const frozen = {

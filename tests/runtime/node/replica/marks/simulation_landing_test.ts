@@ -6,18 +6,17 @@ import { simulate, SimulationFailure } from "../../../../../effects/testing/sim/
 import { loadRelease } from "../../../../compat/features/release.ts";
 import { RELEASES } from "../../../../compat/releases.ts";
 import { tempDirectory } from "../../../../support/directory.ts";
-import { tieredTest } from "../../../../support/tiers.ts";
 import { times } from "../../../../support/times.ts";
 import { fee, IDS, Service, storing } from "./service.ts";
 import { EVENT_NAMES, type Mistake, MISTAKES, simulateService, STYLES } from "./simulation.ts";
 
-// All seeds can take ten minutes.
-tieredTest(
-  "everyday events stop no node, and a mistake after them is not served",
-  { timeout: times(30, 10) * 60_000 },
-  async () => {
+const BATCH = times(4, 1) * EVENT_NAMES.length;
+
+// Each batch is a top-level test, so that it has its own timeout.
+for (let first = 0; first < times(20, 1) * EVENT_NAMES.length; first += BATCH) {
+  Deno.test(`everyday events stop no node, and a mistake after them is not served (from seed ${first})`, async () => {
     const caught = new Map(MISTAKES.map((mistake) => [mistake, 0]));
-    for (let seed = 0; seed < times(20 * EVENT_NAMES.length, EVENT_NAMES.length); seed++) {
+    for (let seed = first; seed < first + BATCH; seed++) {
       const mistake = MISTAKES[(seed + (seed >> 4)) % MISTAKES.length];
       const style = mistake === "faulty decode" ? STYLES[1 + seed % 2] : STYLES[seed % STYLES.length];
       const { commonMarks, events, isConsistent, isIntact, replayChecks, stops } = await simulateService(seed, {
@@ -29,8 +28,8 @@ tieredTest(
       caught.set(mistake, caught.get(mistake)! + Math.sign(stops));
     }
     for (const [mistake, count] of caught) assertGreater(count, 0, mistake);
-  },
-);
+  });
+}
 
 Deno.test("an upgrade from 0.17.0 stops no node", async () => {
   const { raft: previous } = await loadRelease(RELEASES["0.17.0"].commit, 10, tempDirectory());
