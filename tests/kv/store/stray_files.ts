@@ -97,7 +97,8 @@ export class StrayFiles {
   #create(source: string, path: string): void {
     const isDatabase = /pairs-\d+\.db$/.test(source) && path.endsWith(".db");
     const kind = this.pick(["copy", "copy", "text", "empty", "client", ...isDatabase ? ["vacuum", "all files"] : []]);
-    const bytes = kind === "empty" ? new Uint8Array() : fs.readFileSync(source);
+    const bytes = kind === "empty" ? new Uint8Array() : contentsOf(source);
+    if (bytes === null) return this.count("gone before the copy");
     // A blank file with a nearby number is exactly what the product itself leaves after a crash.
     const isBlank = ["copy", "empty"].includes(kind) && bytes.every((byte) => byte === 0);
     if (isBlank && NUMBERED.test(basename(path)) && !path.includes("202701")) return;
@@ -116,8 +117,9 @@ export class StrayFiles {
     }
     this.#remember(path, kind);
     for (const suffix of kind === "all files" ? ["-wal", "-mark"] : []) {
-      if (!fs.existsSync(source + suffix) || fs.existsSync(path + suffix)) continue;
-      fs.copyFileSync(source + suffix, path + suffix);
+      const companion = contentsOf(source + suffix);
+      if (companion === null || fs.existsSync(path + suffix)) continue;
+      fs.writeFileSync(path + suffix, companion);
       this.#remember(path + suffix, "copy");
     }
   }
@@ -125,6 +127,16 @@ export class StrayFiles {
   #remember(path: string, kind: string): void {
     this.#contents.set(path, fs.readFileSync(path));
     this.count(kind);
+  }
+}
+
+/** Null if the file is missing. The worker of a crashed store ends a moment later, and SQLite then deletes its WAL. */
+function contentsOf(path: string): Uint8Array | null {
+  try {
+    return fs.readFileSync(path);
+  } catch (error) {
+    if (Object(error).code === "ENOENT") return null;
+    throw error;
   }
 }
 
