@@ -11,6 +11,7 @@ import { captureWarnings } from "../host/sole_host.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
 import { runProcess } from "../support/process.ts";
+import { releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { type Applied, JOURNAL, type Observed, seededRun, withTime } from "./seeded_run.ts";
 
@@ -137,32 +138,35 @@ Deno.test("readHistory reads a running node and its backup, and does not disturb
   );
 });
 
-Deno.test("readHistory needs only permission to read, in Deno, Node and Bun", () =>
-  withStored("396d303d/service-adapted.tar.br", async (folder) => {
-    const cwd = tempDirectory();
-    const path = `${folder}/json/2`;
-    const contents = async () =>
-      (await runProcess("sh", ["-c", `find . -type f | sort | xargs cksum`], { cwd: path })).stdout;
-    const before = await contents();
-    const { commands, snapshot } = await raft.readHistory(path);
-    assertGreater(commands.length, 0);
-    Deno.writeTextFileSync(
-      `${cwd}/main.ts`,
-      `import { readHistory } from "@raftfold/raftfold/effects";
+releaseTest(
+  "readHistory needs only permission to read, in Deno, Node and Bun",
+  () =>
+    withStored("396d303d/service-adapted.tar.br", async (folder) => {
+      const cwd = tempDirectory();
+      const path = `${folder}/json/2`;
+      const contents = async () =>
+        (await runProcess("sh", ["-c", `find . -type f | sort | xargs cksum`], { cwd: path })).stdout;
+      const before = await contents();
+      const { commands, snapshot } = await raft.readHistory(path);
+      assertGreater(commands.length, 0);
+      Deno.writeTextFileSync(
+        `${cwd}/main.ts`,
+        `import { readHistory } from "@raftfold/raftfold/effects";
       const { commands, snapshot } = await readHistory(${JSON.stringify(path)});
       console.log(JSON.stringify([commands.length, snapshot?.index]));
       await readHistory(${JSON.stringify(`${path}/none`)}).catch(({ message }) => console.log(message));`,
-    );
-    const config = `--config=${fileURLToPath(new URL("deno.json", ROOT))}`;
-    await runProcess(Deno.execPath(), ["bundle", config, "--platform=deno", "--output=main.mjs", "main.ts"], { cwd });
-    const others = (await Promise.all([find(["node"]), find(["bun"])])).flatMap((name) => name ? [[name]] : []);
-    for (const [program, ...args] of [[Deno.execPath(), "run", "--no-prompt", `-R=${path}`], ...others]) {
-      const { stderr, stdout } = await runProcess(program, [...args, "main.mjs"], { cwd });
-      assertEquals(stdout.split("\n")[0], JSON.stringify([commands.length, snapshot?.index]), stderr);
-      assertStringIncludes(stdout, "it does not exist");
-    }
-    assertEquals(await contents(), before);
-  }));
+      );
+      const config = `--config=${fileURLToPath(new URL("deno.json", ROOT))}`;
+      await runProcess(Deno.execPath(), ["bundle", config, "--platform=deno", "--output=main.mjs", "main.ts"], { cwd });
+      const others = (await Promise.all([find(["node"]), find(["bun"])])).flatMap((name) => name ? [[name]] : []);
+      for (const [program, ...args] of [[Deno.execPath(), "run", "--no-prompt", `-R=${path}`], ...others]) {
+        const { stderr, stdout } = await runProcess(program, [...args, "main.mjs"], { cwd });
+        assertEquals(stdout.split("\n")[0], JSON.stringify([commands.length, snapshot?.index]), stderr);
+        assertStringIncludes(stdout, "it does not exist");
+      }
+      assertEquals(await contents(), before);
+    }),
+);
 
 /** For archives of 0.6.0, the paths in them and what the error must say. */
 const OTHER_DATA: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {

@@ -9,7 +9,7 @@ import type { Operation } from "../../effects/testing/history/operation.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { isFullRun, times } from "../support/times.ts";
 import { HostCluster, type TextHost } from "./host_cluster.ts";
 import { captureWarnings } from "./sole_host.ts";
@@ -140,7 +140,7 @@ async function checkSeeds(count: number, forwarding: Forwarding) {
   return seen;
 }
 
-landingTest("under faults, hosts are linearizable, and their logs pass replay --strict", async () => {
+releaseTest("under faults, hosts are linearizable, and their logs pass replay --strict", async () => {
   const seen = await checkSeeds(times(200, 3), "none");
   const usual = ["propose ok", "read ok", "change ok", "transfer ok", "snapshot ok", "propose NotLeader"];
   const rare = ["propose Replaced", "propose Unknown", "propose Stopped", "propose Timeout", "change Unconfirmed"];

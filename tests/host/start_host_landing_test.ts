@@ -7,10 +7,10 @@ import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
 import { find } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { runProcess } from "../support/process.ts";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 
-landingTest("startHost passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
+releaseTest("startHost passes the whole check of fuzzRaft, with restarts and snapshots", async () => {
   const { coverage, unchecked } = await fuzzRaft(createNode, { seeds: times(1_000, 10), exerciseSnapshots: true });
   assertEquals(unchecked, []);
   assertMatch(coverage ?? "", /restarts, snapshots \([1-9]/);

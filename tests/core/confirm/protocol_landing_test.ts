@@ -6,6 +6,7 @@
 // tell less, and nothing untrue.
 import { assertEquals, assertGreater, assertMatch } from "@std/assert";
 import * as confirmers from "../../../core/confirm/confirmer.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { isFullRun, times } from "../../support/times.ts";
 
 type Code = "r" | "w";
@@ -326,7 +327,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...isFullRun && { "five voters and a kill": { voters: upTo(5), codes: "rrrww", log: ONE, kills: 1, isStar: true } },
 };
 
-Deno.test("no result that has left a node is contradicted, and a healthy cluster confirms all", async (t) => {
+releaseTest("no result that has left a node is contradicted, and a healthy cluster confirms all", async (t) => {
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     await t.step(name, () => {
       const states = explore(scenario);

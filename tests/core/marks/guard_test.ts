@@ -19,7 +19,7 @@ import {
 } from "../../../core/marks/guard.ts";
 import type { Mark } from "../../../core/marks/mark.ts";
 import { decodeGuard, encodeGuard } from "../../../effects/machine/marks/stored_marks.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { after, checked, mark, outcome, START } from "./guards.ts";
 
 const SILENT = "-";
@@ -78,7 +78,7 @@ function canDecide(states: string, voters: readonly number[]): boolean {
   return [..."abcde"].some((state) => majorityOf(states.replaceAll(SILENT, state), voters) !== null);
 }
 
-landingTest(
+releaseTest(
   "whichever peers a node hears, it stops exactly if it is outvoted, or if no state can have a majority",
   () => {
     const seen = new Set<string>();
@@ -172,7 +172,7 @@ Deno.test("after a split, a node that replays one of its sides serves only once 
   assertEquals(outcome(startGuard(storedOf(first), { ...START, applied: 4 })), "Refused Stop");
 });
 
-landingTest("the printed choice gives every node the chosen state, in whichever order the nodes restart", () => {
+releaseTest("the printed choice gives every node the chosen state, in whichever order the nodes restart", () => {
   let runs = 0;
   for (
     const cluster of CLUSTERS.filter(({ states, voters }) =>

@@ -13,7 +13,7 @@ import { nodesOf } from "../../../effects/runtime/findings/affected_nodes.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 import { right } from "../../support/either.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { explained, RecordedCluster } from "./recorded.ts";
 
@@ -153,7 +153,7 @@ function perNode(claim: string): readonly string[] {
   return list === undefined ? [claim] : ids.map((id) => claim.replace(list, `ode ${id}`).replace(" were ", " was "));
 }
 
-landingTest("recordings that lack files yield no statement that the whole ones refute", async () => {
+releaseTest("recordings that lack files yield no statement that the whole ones refute", async () => {
   // With seed 8, the newest file of a node has no step.
   for (const seed of new Set([8, ...Array.from({ length: times(40, 1) }, (_, i) => i + 1)])) {
     const random = seededRandom(seed);

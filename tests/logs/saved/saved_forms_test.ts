@@ -213,7 +213,7 @@ async function compare(saved: Saved, isCorrect: boolean, label: string, isForeig
 /** A short run also has the later seeds that have found a fault. */
 const SEEDS = [...new Set([183, 185, 247, 250, ...Array.from({ length: times(600, 26) }, (_, i) => i + 1)])];
 
-landingTest("a log of recordLog keeps its verdict in every form that loses no line", async () => {
+releaseTest("a log of recordLog keeps its verdict in every form that loses no line", async () => {
   const counts = { runs: 0, weakened: 0, ambiguous: 0, relayed: 0 };
   for (const seed of SEEDS) {
     const random = randomFrom(seed);
@@ -272,7 +272,7 @@ const FOREIGN = [
   "Maelstrom's messages",
 ];
 
-landingTest("another Raft's log keeps its verdict, or is called incomplete", async () => {
+releaseTest("another Raft's log keeps its verdict, or is called incomplete", async () => {
   const counts = { runs: 0, weakened: 0 };
   for (const seed of SEEDS) {
     const random = randomFrom(seed);

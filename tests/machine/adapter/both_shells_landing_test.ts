@@ -8,6 +8,7 @@ import { assertExplored, explore } from "../../../effects/testing/explore/mod.ts
 import { simulate } from "../../../effects/testing/sim/simulate.ts";
 import { type Random, stateMachineOf } from "../../../mod.ts";
 import { saveServiceGuide } from "../../examples/service_guide.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { commandsOf, inPlace, jsonOf, type Machine, storing } from "../check/machines.ts";
 import { codeBlocksOf } from "../../host/manual_programs.ts";
@@ -129,7 +130,7 @@ const DEMANDING: HostMachine<{ n: number }[], { n: number }, unknown> = {
   },
 };
 
-Deno.test("simulate and explore pass a machine that uses its index and keeps its commands", async () => {
+releaseTest("simulate and explore pass a machine that uses its index and keeps its commands", async () => {
   const command = (random: Random) => ({ n: Math.floor(9 * random.next()) });
   for (const withTime of [undefined, ({ n }: { n: number }, time: number) => ({ n, time })]) {
     const app = { machine: () => stateMachineOf(DEMANDING, { withTime }), command, query: () => null };

@@ -13,26 +13,29 @@ const OPEN = ["insert into accounts values (1, 100)"] as const;
 const CENTS = "select cents from accounts where id = 1";
 const SHORT_LOG = { compaction: { entries: 4, keep: 1 } };
 
-Deno.test("a node holds its answers from when it notices an edit, also for a second edit at the same index", async () => {
-  await using cluster = await Cluster.running();
-  await cluster.send([OPEN]);
-  for (const cents of [100, 999, 998]) {
-    await cluster.digests(); // commits
-    const machine = cluster.machine(3);
-    const { digest } = machine;
-    const slow = Promise.withResolvers<void>();
-    machine.digest = async () => (await Promise.all([digest!(), slow.promise]))[0];
-    cluster.lines.length = 0;
-    cluster.edit(3, `update accounts set cents = 1; update accounts set cents = ${cents}`);
-    await cluster.logged(/^3 warn Another program has written/);
-    const held = await cluster.node(3).read({ name: "rows", argument: CENTS }, { timeoutMs: 100 });
-    assertEquals([held._tag, await cluster.rows(1, CENTS)], ["Left", [[100]]]);
-    machine.digest = digest;
-    slow.resolve();
-    const read = () => cluster.node(3).read({ name: "rows", argument: CENTS });
-    assertEquals(right(await waitFor("an answer", () => read().then((one) => one._tag === "Right" && one))), [[100]]);
-  }
-});
+releaseTest(
+  "a node holds its answers from when it notices an edit, also for a second edit at the same index",
+  async () => {
+    await using cluster = await Cluster.running();
+    await cluster.send([OPEN]);
+    for (const cents of [100, 999, 998]) {
+      await cluster.digests(); // commits
+      const machine = cluster.machine(3);
+      const { digest } = machine;
+      const slow = Promise.withResolvers<void>();
+      machine.digest = async () => (await Promise.all([digest!(), slow.promise]))[0];
+      cluster.lines.length = 0;
+      cluster.edit(3, `update accounts set cents = 1; update accounts set cents = ${cents}`);
+      await cluster.logged(/^3 warn Another program has written/);
+      const held = await cluster.node(3).read({ name: "rows", argument: CENTS }, { timeoutMs: 100 });
+      assertEquals([held._tag, await cluster.rows(1, CENTS)], ["Left", [[100]]]);
+      machine.digest = digest;
+      slow.resolve();
+      const read = () => cluster.node(3).read({ name: "rows", argument: CENTS });
+      assertEquals(right(await waitFor("an answer", () => read().then((one) => one._tag === "Right" && one))), [[100]]);
+    }
+  },
+);
 
 Deno.test("a digest that keeps failing is an alarm until one succeeds", async () => {
   await using cluster = new Cluster({ integrityCheckMs: 100 }, [1]);
@@ -87,7 +90,7 @@ function mount(cluster: Cluster, id: number): void {
   fs.renameSync(`${cluster.directory(id)}.volume`, cluster.directory(id));
 }
 
-Deno.test("a node without its directory gets a peer's database, and again if the outdated one returns", async () => {
+releaseTest("a node without its directory gets a peer's database, and again if the outdated one returns", async () => {
   await using cluster = await Cluster.running(scripted(), SHORT_LOG);
   await cluster.send([OPEN]);
   await compact(cluster, IDS);

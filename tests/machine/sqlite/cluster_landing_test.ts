@@ -87,7 +87,7 @@ Deno.test("a failed command is rejected alike for its caller, a retry, a session
   assertEquals((await cluster.digests()).length, 1);
 });
 
-Deno.test("a report sees every earlier write, delays none, and stops when it is aborted", async () => {
+releaseTest("a report sees every earlier write, delays none, and stops when it is aborted", async () => {
   await using cluster = new Cluster();
   await cluster.deploy(scripted());
   const [node, machine] = [cluster.node(2), cluster.machine(2)];
@@ -153,7 +153,7 @@ Deno.test("members switch only if their migrations are the same, apart from spac
   assertEquals((await cluster.digests()).length, 1);
 });
 
-Deno.test("a new member and a lagging one get a snapshot, with its idempotency keys", async () => {
+releaseTest("a new member and a lagging one get a snapshot, with its idempotency keys", async () => {
   await using cluster = await Cluster.running(scripted(), SHORT_LOG);
   await cluster.close(3);
   await cluster.send([OPEN, FILL]);
@@ -197,7 +197,7 @@ releaseTest("the commands restore a backup, and recover a survivor whose log is 
   }
 });
 
-Deno.test("a restored cluster compares no copies, and its members can outvote an edit at once", async () => {
+releaseTest("a restored cluster compares no copies, and its members can outvote an edit at once", async () => {
   await using cluster = await Cluster.running();
   await cluster.send([OPEN, FILL]);
   const file = right(await cluster.node(1).backup());

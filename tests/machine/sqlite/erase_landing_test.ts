@@ -5,6 +5,7 @@ import { managedOf } from "../../../effects/machine/abilities.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { filesWith } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { waitFor } from "../../support/wait.ts";
 import { Cluster, IDS } from "./cluster.ts";
 import { scripted } from "./scripted.ts";
@@ -64,7 +65,7 @@ Deno.test("members erase in turn while commands and reports continue, and keep e
   assertEquals(IDS.map((id) => cluster.files(id)), IDS.map(() => ["state-2.db"]));
 });
 
-Deno.test("a member whose rewrite lasts rejects writes at once, and its peers take them", async () => {
+releaseTest("a member whose rewrite lasts rejects writes at once, and its peers take them", async () => {
   await using cluster = await afterDelete();
   const scrubber = managedOf(cluster.machine(3))!.scrubber!;
   const scrub = scrubber.scrub.bind(scrubber);
@@ -85,7 +86,7 @@ Deno.test("a member whose rewrite lasts rejects writes at once, and its peers ta
   right(await cluster.node(3).propose([], PATIENT));
 });
 
-Deno.test("a member that was down gets an erased copy, and the result names a replaced database", async () => {
+releaseTest("a member that was down gets an erased copy, and the result names a replaced database", async () => {
   await using cluster = await afterDelete({ requestTimeoutMs: 1_500 });
   right(await cluster.node(3).barrier(PATIENT));
   await cluster.close(3);

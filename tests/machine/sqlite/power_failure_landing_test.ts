@@ -8,6 +8,7 @@ import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { StateCorruption } from "../../../effects/machine/state_machine.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { scripted, type Statement } from "./scripted.ts";
 
 const SECTOR = 512;
@@ -112,7 +113,7 @@ Deno.test("after a power failure, the database has all that was synced, and cont
   assertGreaterOrEqual(recovered.size, 4, [...recovered].join());
 });
 
-Deno.test("a snapshot from the database file has the state at its request, also beside another reader", async () => {
+releaseTest("a snapshot from the database file has the state at its request, also beside another reader", async () => {
   await using donor = new Replica(tempDirectory());
   const managed = managedOf(donor.machine)!;
   managed.adopt(donor.machine);
@@ -142,7 +143,7 @@ Deno.test("a snapshot from the database file has the state at its request, also 
   ]);
 });
 
-Deno.test("a malformed page enters no snapshot, and the comparison after a restore finds one that has", async () => {
+releaseTest("a malformed page enters no snapshot, and the comparison after a restore finds one that has", async () => {
   await using donor = new Replica(tempDirectory());
   await donor.applyUpTo(35);
   const [chunk] = await Array.fromAsync(donor.machine.snapshot());

@@ -8,6 +8,7 @@ import { defineSqliteMachine, type Sql, sqliteMachineOf } from "../../../effects
 import { RunningNote } from "../../../effects/machine/sqlite/file/running_note.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { waitFor } from "../../support/wait.ts";
 import { Cluster, IDS } from "./cluster.ts";
 import { ACCOUNTS, scripted, type Statement } from "./scripted.ts";
@@ -63,34 +64,37 @@ function codeOfPoison(cluster: Cluster, at = 1): Promise<string | undefined> {
   });
 }
 
-Deno.test("a command that crashes the nodes fails alone, and no late member, rebuilt database or archive runs it", async () => {
-  const machine = crashing();
-  const { definition } = machine;
-  const directory = tempDirectory();
-  await using cluster = await Cluster.running(definition, { ...FAST, archive: { directory } });
-  await cluster.close(3);
-  assertEquals(await supervised(cluster, definition, codeOfPoison(cluster)), "TIMED_OUT");
-  assertEquals(machine.runs, 4, "two crashes of two nodes");
-  await cluster.send([["insert into accounts values (2, 2)"]]);
+releaseTest(
+  "a command that crashes the nodes fails alone, and no late member, rebuilt database or archive runs it",
+  async () => {
+    const machine = crashing();
+    const { definition } = machine;
+    const directory = tempDirectory();
+    await using cluster = await Cluster.running(definition, { ...FAST, archive: { directory } });
+    await cluster.close(3);
+    assertEquals(await supervised(cluster, definition, codeOfPoison(cluster)), "TIMED_OUT");
+    assertEquals(machine.runs, 4, "two crashes of two nodes");
+    await cluster.send([["insert into accounts values (2, 2)"]]);
 
-  await cluster.deploy(definition, [3, 4]);
-  right(await cluster.node(1).changeMembers({ add: new Map([[4, "n4"]]) }, { timeoutMs: 60_000 }));
-  for (const id of [...IDS, 4]) await cluster.close(id);
-  fs.rmSync(cluster.directory(1), { recursive: true });
-  await cluster.deploy(definition, [...IDS, 4]);
-  for (const id of [...IDS, 4]) assertEquals(await cluster.rows(id, "select id from accounts"), [[2]]);
-  assertEquals([await codeOfPoison(cluster, 4), machine.runs, (await cluster.digests()).length], ["TIMED_OUT", 4, 1]);
-  assertEquals(cluster.lines.filter((line) => line.includes("other rows")), []);
+    await cluster.deploy(definition, [3, 4]);
+    right(await cluster.node(1).changeMembers({ add: new Map([[4, "n4"]]) }, { timeoutMs: 60_000 }));
+    for (const id of [...IDS, 4]) await cluster.close(id);
+    fs.rmSync(cluster.directory(1), { recursive: true });
+    await cluster.deploy(definition, [...IDS, 4]);
+    for (const id of [...IDS, 4]) assertEquals(await cluster.rows(id, "select id from accounts"), [[2]]);
+    assertEquals([await codeOfPoison(cluster, 4), machine.runs, (await cluster.digests()).length], ["TIMED_OUT", 4, 1]);
+    assertEquals(cluster.lines.filter((line) => line.includes("other rows")), []);
 
-  const codes: unknown[] = [];
-  const { index, verifiedIndex } = await replayArchive(sqliteMachineOf(definition, tempDirectory()), directory, {
-    logger: silentLogger,
-    onCommand: ({ failure }) => codes.push(failure?.code),
-  });
-  assertEquals([codes, machine.runs, verifiedIndex], [[undefined, "TIMED_OUT", undefined], 4, index]);
-});
+    const codes: unknown[] = [];
+    const { index, verifiedIndex } = await replayArchive(sqliteMachineOf(definition, tempDirectory()), directory, {
+      logger: silentLogger,
+      onCommand: ({ failure }) => codes.push(failure?.code),
+    });
+    assertEquals([codes, machine.runs, verifiedIndex], [[undefined, "TIMED_OUT", undefined], 4, index]);
+  },
+);
 
-Deno.test("a node that alone crashes never gives up on a command that a peer has finished", async () => {
+releaseTest("a node that alone crashes never gives up on a command that a peer has finished", async () => {
   const machine = crashing();
   await using cluster = await Cluster.running(HEALTHY, FAST);
   await cluster.deploy(machine.definition, [3]);

@@ -7,7 +7,7 @@ import type { Bounds } from "../../../effects/testing/explore/bounds.ts";
 import { explore } from "../../../effects/testing/explore/explore.ts";
 import type { ExploreOptions } from "../../../effects/testing/explore/exploration.ts";
 import { PRESETS } from "../../../effects/testing/explore/presets.ts";
-import { landingTest } from "../../support/tiers.ts";
+import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 const OPTIONS: Options = { ...DEFAULT_OPTIONS, electionTick: 2, exchangeCommit: true, stepDownOnRemoval: true };
 const ONE_CHANGE: Bounds = { terms: 1, timeouts: 1, proposals: 0, changes: 1, inFlight: 1 };
@@ -43,7 +43,7 @@ landingTest("with the default options, the cluster recovers if its leader remove
 });
 
 // The release tier explores the whole preset with today's reducer.
-landingTest("the recovery check finds the learner that stays behind if a stale leader gets no answer", async () => {
+releaseTest("the recovery check finds the learner that stays behind if a stale leader gets no answer", async () => {
   const options = withEtcdSilence({ ...DEFAULT_OPTIONS, electionTick: 2 });
   assertMatch(await failureOf({ ...PRESETS.learners.bounds, options }), /without node 3, node 2/);
 });

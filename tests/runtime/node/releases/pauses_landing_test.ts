@@ -4,6 +4,7 @@ import { managedOf } from "../../../../effects/machine/abilities.ts";
 import * as raft from "../../../../effects/mod.ts";
 import { IDS } from "../replica/marks/service.ts";
 import { Billing, CHARGE, migrate, PLAIN, RULES } from "./billing.ts";
+import { releaseTest } from "../../../support/tiers.ts";
 
 /** Each slice of work on the state takes this long. A migration has two. */
 const SLICE_MS = 2_000;
@@ -93,7 +94,7 @@ async function longestCallMs(billing: Billing, durationMs: number, onStep = () =
   return longest;
 }
 
-Deno.test("nodes with a large state take their snapshots in turn, and the leader stays", async () => {
+releaseTest("nodes with a large state take their snapshots in turn, and the leader stays", async () => {
   await using billing = new Billing();
   for (const id of IDS) await deployLarge(billing, LARGE, id, { compaction: { entries: 2_000 } });
   for (const id of IDS) await billing.wait(billing.node(id).compact());

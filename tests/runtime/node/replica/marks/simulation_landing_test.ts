@@ -6,6 +6,7 @@ import { simulate, SimulationFailure } from "../../../../../effects/testing/sim/
 import { loadRelease } from "../../../../compat/features/release.ts";
 import { RELEASES } from "../../../../compat/releases.ts";
 import { tempDirectory } from "../../../../support/directory.ts";
+import { releaseTest } from "../../../../support/tiers.ts";
 import { times } from "../../../../support/times.ts";
 import { fee, IDS, Service, storing } from "./service.ts";
 import { EVENT_NAMES, type Mistake, MISTAKES, simulateService, STYLES } from "./simulation.ts";
@@ -14,7 +15,7 @@ const BATCH = times(4, 1) * EVENT_NAMES.length;
 
 // Each batch is a top-level test, so that it has its own timeout.
 for (let first = 0; first < times(20, 1) * EVENT_NAMES.length; first += BATCH) {
-  Deno.test(`everyday events stop no node, and a mistake after them is not served (from seed ${first})`, async () => {
+  releaseTest(`everyday events stop no node, and a mistake after them is not served (from seed ${first})`, async () => {
     const caught = new Map(MISTAKES.map((mistake) => [mistake, 0]));
     for (let seed = first; seed < first + BATCH; seed++) {
       const mistake = MISTAKES[(seed + (seed >> 4)) % MISTAKES.length];
@@ -31,7 +32,7 @@ for (let first = 0; first < times(20, 1) * EVENT_NAMES.length; first += BATCH) {
   });
 }
 
-Deno.test("an upgrade from 0.17.0 stops no node", async () => {
+releaseTest("an upgrade from 0.17.0 stops no node", async () => {
   const { raft: previous } = await loadRelease(RELEASES["0.17.0"].commit, 10, tempDirectory());
   for (let seed = 0; seed < times(6 * EVENT_NAMES.length, 1); seed++) {
     assertEquals((await simulateService(seed, { previous, style: STYLES[seed % STYLES.length] })).stops, 0);
