@@ -4,6 +4,7 @@ import { basename, dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { assert } from "@std/assert";
 import { equalBytes } from "../../../effects/base/bytes.ts";
+import { codeOf } from "../../../effects/base/input/file_error.ts";
 import type { Random } from "../../../effects/base/random/random.ts";
 
 const SUFFIXES = [".bak", ".20270101", "-20270101", "~", ".old", ".1", ".part", ".gz", ".removed-20270101"];
@@ -135,7 +136,7 @@ function contentsOf(path: string): Uint8Array | null {
   try {
     return fs.readFileSync(path);
   } catch (error) {
-    if (Object(error).code === "ENOENT") return null;
+    if (codeOf(error) === "ENOENT") return null;
     throw error;
   }
 }
